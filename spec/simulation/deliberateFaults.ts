@@ -68,7 +68,7 @@ end
 `;
 
 /** In the same script: what a full master does in place of SET. */
-const PROLONG = "local prolonged = redis.pcall('pexpire', key, math.max(leastMs, ARGV[2]))";
+const PROLONG = "local prolonged = redis.pcall('pexpire', key, math.max(leastMs, ttl))";
 
 /** In the script of an acquire: whether another has a key. */
 const IS_TAKEN = 'elseif value and value ~= kept';
