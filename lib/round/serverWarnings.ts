@@ -1,7 +1,7 @@
 import { tagOf } from '../config/MasterEndpoint';
 import type { Master } from '../master/Master';
 import type { ServerInfo } from '../master/ServerInfo';
-import { isDurable } from '../recovery/votingRules';
+import { isDurable } from '../recovery/lives';
 
 interface Warning {
   readonly message: string;

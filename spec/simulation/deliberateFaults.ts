@@ -4,7 +4,7 @@ import { Master } from '../../lib/master/Master';
 import { writeRecord } from '../../lib/protocol/record';
 import { Admission } from '../../lib/recovery/Admission';
 import { Records } from '../../lib/recovery/Records';
-import { begun } from '../../lib/recovery/votingRules';
+import { begun } from '../../lib/recovery/lives';
 import { FencingProposal } from '../../lib/round/Votes';
 import { Rounds } from '../../lib/round/Rounds';
 import { Stopwatch } from '../../lib/round/Stopwatch';
@@ -359,7 +359,10 @@ export const DELIBERATE_FAULTS: readonly DeliberateFault[] = [
     inject: () =>
       replace(Records.prototype, 'endSuccession', async function (this: Records, reached) {
         const present = await this.read(reached);
-        return present.memory.began === 'successor' && this.learn(present, this.list.id, [], this.numberOf([]));
+        return (
+          present.memory.began === 'successor' &&
+          this.learn(present, this.list.id, [], this.numberOf([]))
+        );
       }),
   },
   {

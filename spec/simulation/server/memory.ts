@@ -1,7 +1,7 @@
 import { MARKER } from '../../../lib/master/Script';
 import { masterListOf } from '../../../lib/recovery/MasterList';
 import { memoryIn } from '../../../lib/protocol/record';
-import { isOfRun } from '../../../lib/recovery/votingRules';
+import { isOfRun } from '../../../lib/recovery/lives';
 import { hashed } from './hashed';
 import type { Entry } from './Keyspace';
 import type { Voter } from './Voter';

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import { fieldOf, memoryIn, UNMEASURED, type Lasted } from '../../../lib/protocol/record';
 import { masterListOf } from '../../../lib/recovery/MasterList';
-import { begun, signed } from '../../../lib/recovery/votingRules';
+import { begun, signed } from '../../../lib/recovery/lives';
 import { readServerInfo } from '../../../lib/master/ServerInfo';
 
 const RUNS = { seed: 20261222, numRuns: 500 } as const;
