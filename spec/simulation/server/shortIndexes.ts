@@ -1,5 +1,11 @@
 import { LONG } from '../../../lib/protocol/tokensOfKey';
 
+/** Each new connection loads the scripts again. */
+const known = new Map<string, string>();
+
 /** Lets two readers have an index, as many do on a real server. */
-export const withShortIndexes = (source: string): string =>
-  source.replaceAll(new RegExp(`(?<=< |>= )${LONG}\\b`, 'g'), '130');
+export function withShortIndexes(source: string): string {
+  const short = known.get(source) ?? source.replaceAll(new RegExp(`(?<=< |>= )${LONG}\\b`, 'g'), '130');
+  known.set(source, short);
+  return short;
+}
