@@ -1,12 +1,12 @@
 import { answeredWithin } from '../config/answeredWithin';
 import type { ContextLike } from '../contract/Context';
-import { tellEnd } from '../lease/endOfLease';
+import { onEnd, tellEnd } from '../lease/endOfLease';
 import { deadlock, lockTimeout, lost } from '../lease/errors';
 import type { Lease } from '../lease/Lease';
 import type { ReleaseOutcome } from '../lease/leaseData';
 import { quoted } from '../observe/logging';
 import { AcquireLoop } from './AcquireLoop';
-import { callerOf, isSameLock, letIn, letInByCaller, type IfOwn } from './callers';
+import { callerOf, isSameLock, letIn, letInByCaller, type Caller, type IfOwn } from './callers';
 import { checkRequest, type AcquireRequest, type LeaseOptions } from './LeaseOptions';
 import type { Lifecycle } from './Lifecycle';
 import type { Session } from './Session';
@@ -104,8 +104,11 @@ async function release(lease: Lease): Promise<ReleaseOutcome['kind']> {
   );
 }
 
-/** Resolves at the end of all work that was let in to the lock of a lease so far. */
-const lastInside = new WeakMap<Lease, Promise<unknown>>();
+/** Resolves at the end of all work that has taken a turn of a lease so far. */
+const lastTurns = new WeakMap<Lease, Promise<unknown>>();
+
+/** For the lease of work that was let in and runs: the leases whose turn it has. */
+const turnsOf = new WeakMap<Lease, readonly Lease[]>();
 
 /**
  * Does the work of `withLock`. Work that was let in excludes other work in the same locks, as with locks of their own.
@@ -118,37 +121,49 @@ async function inTurn<T>(
   { timeout, signal }: LeaseOptions,
   work: () => Promise<T>,
 ): Promise<T> {
-  const { parents = [], kind } = callerOf(lease) ?? {};
+  const { parents = [], kind, outer = null } = callerOf(lease) ?? {};
   if (parents.length === 0 || kind === 'reader') return work();
   const startedMs = performance.now();
-  const before = parents.flatMap((parent) => lastInside.get(parent) ?? []);
+  const around = leasesFrom(outer);
+  let turns = turnsFor(parents, around);
+  if (turns.some((one) => lastTurns.has(one))) {
+    // The call may come from such work, which has passed on the lease of its caller and not its own.
+    const running = worksUnder(around.flatMap(({ keys }) => keys)).filter((one) => turnsOf.has(one.lease));
+    turns = turnsFor(parents, [...around, ...(await worksWaiting(running)).map((one) => one.lease)]);
+  }
+  const before = turns.flatMap((one) => lastTurns.get(one) ?? []);
   let leave = (): void => {};
-  const left = new Promise<void>((resolve) => (leave = resolve));
-  const ended = Promise.all([...before, left]);
-  for (const parent of parents) lastInside.set(parent, ended);
+  const ended = Promise.all([...before, new Promise<void>((resolve) => (leave = resolve))]);
+  for (const one of turns) lastTurns.set(one, ended);
+  // A call that gives up ends before the work that it has waited for.
+  void ended.then(() => turns.forEach((one) => lastTurns.get(one) === ended && lastTurns.delete(one)));
   try {
-    if (before.length > 0 && !(await isInsideAnother(lease, parents))) {
+    if (before.length > 0 && lease.isValid()) {
       const wanted = { context, keys: lease.keys, timeoutMs: timeout ?? null };
       const refuse = (): Error => lockTimeout(wanted, { answers: [], attempts: 0 }, startedMs, 0);
-      await answeredWithin(Promise.all(before), timeout ?? Infinity, signal ?? null, refuse);
-      lease.signal.throwIfAborted();
+      const isOver = Promise.race([Promise.all(before), new Promise<void>((resolve) => onEnd(lease, resolve))]);
+      await answeredWithin(isOver, timeout ?? Infinity, signal ?? null, refuse);
     }
+    lease.signal.throwIfAborted();
+    turnsOf.set(lease, turns);
     return await work();
   } finally {
+    turnsOf.delete(lease);
     leave();
-    for (const parent of parents) if (lastInside.get(parent) === ended) lastInside.delete(parent);
   }
 }
 
-/**
- * Whether the call comes from such work, which has passed on the lease of its caller and not its own. That work would wait for
- * itself.
- */
-async function isInsideAnother(lease: Lease, parents: readonly Lease[]): Promise<boolean> {
-  const others = worksUnder(lease.keys).filter((work) => {
-    return work.lease !== lease && callerOf(work.lease)?.parents.some((parent) => parents.includes(parent));
-  });
-  return (await worksWaiting(others)).length > 0;
+/** The leases of a caller, and of those around it. */
+const leasesFrom = (caller: Caller | null): readonly Lease[] =>
+  caller === null ? [] : [...(caller.lease === null ? [] : [caller.lease]), ...leasesFrom(caller.outer)];
+
+/** A call would wait for itself where its caller has the turn of a parent. So it takes a turn of that caller's lease. */
+function turnsFor(parents: readonly Lease[], callers: readonly Lease[]): readonly Lease[] {
+  const innermost = (lease: Lease): Lease => {
+    const inside = callers.find((caller) => turnsOf.get(caller)?.includes(lease));
+    return inside === undefined ? lease : innermost(inside);
+  };
+  return [...new Set(parents.map(innermost))];
 }
 
 /** The work under a lock that may wait for a call that wants the lock. Mostly there is none. */

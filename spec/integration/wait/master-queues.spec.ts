@@ -116,7 +116,7 @@ describe('The queue of a master for a key', () => {
     await until(async () => (await master().command('EXISTS', QUEUE)) === 0, 'the queue has expired');
   });
 
-  it('keeps a released key for the first waiter, and sends a message to it alone', async () => {
+  it('keeps a released key for the first waiter, and tells the second one that it is next', async () => {
     await listen(A, B);
     for (const [index, waiter] of [A, B].entries()) await acquire('other', waiter, 10 - index);
     expect(await release('token')).to.equal(1);
@@ -124,14 +124,27 @@ describe('The queue of a master for a key', () => {
     expect(await master().command('PTTL', 'key')).to.be.within(1, 60_000);
     expect(await acquire('who tries')).to.include('taken');
     expect(await acquire('of b', B, 20)).to.include('taken');
-    await until(() => told.length > 0, 'a waiter has a message');
-    expect(told).to.eql([`${A}:key`]);
+    await until(() => told.length > 1, 'both waiters have a message');
+    expect(told).to.have.members([`${A}:key`, `${B}!:key`]);
 
     expect(await acquire('of a', A, 20)).to.equal(1);
     expect(await keptFor()).to.equal('of a');
     await release('of a', A);
-    await until(() => told.length > 1, 'the next waiter has a message');
-    expect(told.slice(1)).to.eql([`${B}:key`]);
+    await until(() => told.length > 2, 'the next waiter has a message');
+    expect(told.slice(2)).to.eql([`${B}:key`]);
+  });
+
+  it('tells the first waiter alone where the second one asks again soon', async () => {
+    await listen(A, B);
+    await acquire('other', A, 10);
+    await acquire('other', B, 0, 1400);
+    // Its sign lasts, however long this test takes.
+    await master().command('SET', `${QUEUE} ${B}`, 1400);
+    await release('token');
+    await master().command('PUBLISH', channelOf(B), 'last');
+    await until(() => told.includes(`${A}:key`) && told.includes(`${B}last`), 'both have all their messages');
+
+    expect(told).to.have.lengthOf(2);
   });
 
   it('passes a kept key on when its waiter leaves', async () => {
@@ -147,8 +160,8 @@ describe('The queue of a master for a key', () => {
     await run(LEAVE, A);
 
     expect(await keptFor()).to.equal(`${KEPT}${B}`);
-    await until(() => told.length === 2, 'both waiters have a message');
-    expect(told).to.eql([A, B].map((waiter) => `${waiter}:key`));
+    await until(() => told.length === 3, 'both waiters have their messages');
+    expect(told).to.have.members([`${A}:key`, `${B}!:key`, `${B}:key`]);
   });
 
   it('skips waiters that have disconnected, also when a client listens to a pattern', async () => {

@@ -1,0 +1,52 @@
+import { expect } from 'chai';
+import type { RedisLock } from '../../../lib';
+import { until } from '../../support/until';
+import { addressesOf, standsOnNone, UNHURRIED, useLocks, useMasters, useProxies } from '../lock/locks';
+import { acquireEverywhere, begun, LONG, NO_POLLING, soon, untilWaiting } from './waiting';
+
+describe('A caller that could have the lock', () => {
+  const masters = useMasters(1);
+  const proxies = useProxies(masters);
+  const locks = useLocks();
+  const open = (options: object = {}): Promise<RedisLock> =>
+    locks.open({ connections: addressesOf(masters), options: { ...UNHURRIED, ...options } });
+
+  it('asks the masters, also if they have refused an earlier caller of its process', async () => {
+    const [here, there] = [await open(), await open()];
+    const [own, others] = [here.semaphore('s', 6), there.semaphore('s', 6)];
+    await own.acquire();
+    const leases = await Promise.all(Array.from({ length: 5 }, () => others.acquire({ timeout: LONG })));
+    expect(await own.tryAcquire()).to.equal(null);
+    await Promise.all(leases.map((lease) => lease.release()));
+
+    expect(await Promise.all([own.tryAcquire(), own.tryAcquire(), own.tryAcquire()])).not.to.include(null);
+  });
+
+  it('reads while others wait for a semaphore with the same name', async () => {
+    const [holder, waiter, reader] = [await open(), await open(), await open()];
+    await holder.semaphore('key', 1).acquire();
+    void begun(waiter.semaphore('key', 1).acquire({ timeout: LONG }));
+    await untilWaiting(masters, 'key');
+
+    expect(await reader.readWriteLock('key').read.tryAcquire()).not.to.equal(null);
+  });
+
+  it('passes a waiter that has frozen just after its last attempt', async () => {
+    const [holder, second] = [await open(), await open(NO_POLLING)];
+    const first = await locks.open({ connections: addressesOf(proxies), options: UNHURRIED });
+    await acquireEverywhere(holder, masters);
+    // It polls, so its sign is always fresh.
+    const frozen = begun(first.acquireLease(null, ['key', 'other'], LONG, { timeout: LONG }));
+    await untilWaiting(masters, 'key');
+    const served = begun(second.acquireLock('123', 'key', LONG, LONG));
+    await untilWaiting(masters, 'key', 2);
+    for (const proxy of proxies) proxy.hold();
+    await holder.releaseLock('123', 'key');
+    await soon(served, 'the second waiter has the lock');
+
+    for (const proxy of proxies) proxy.pass();
+    await second.releaseLock('123', 'key');
+    await (await frozen).release();
+    await until(() => standsOnNone(masters, 'key'), 'the key is free');
+  });
+});
