@@ -15,6 +15,7 @@ import {
   isReady,
   replicaOf,
   SLOTS,
+  statesOf,
   useClusters,
 } from './setup';
 
@@ -74,6 +75,34 @@ describe('A primary of a cluster', () => {
     await cluster.rejoin();
     await until(() => isReady(witness), 'the vote is back long before the guard ends');
     expect(await grantedAgain(witness, held)).to.deep.equal([]);
+  });
+
+  it('has no successor with a vote while it may not have heard of a forced failover', async () => {
+    const cluster = await start({ replicas: 1, isCuttable: true });
+    const witness = await open(cluster);
+    await areReady(witness);
+    const victim = await cluster.ownerOf(LOST_SLOT);
+    const replica = await replicaOf(cluster, victim);
+    await cluster.cutOff(victim);
+    await replica.command('CLUSTER', 'FAILOVER', 'FORCE');
+    await until(() => ['recovering', 'quarantined'].includes(statesOf(witness)[1] ?? ''), 'the failover is noticed');
+    await until(() => statesOf(witness)[1] !== 'recovering', 'the vote is decided');
+
+    expect(statesOf(witness)[1]).to.equal('quarantined');
+  });
+
+  it('has a successor with a vote soon when it is stopped after a planned failover', async () => {
+    const cluster = await start({ replicas: 1 });
+    const first = await open(cluster);
+    await areReady(first);
+    await first.close(null);
+    const former = await cluster.ownerOf(LOST_SLOT);
+    await cluster.failOver(await replicaOf(cluster, former));
+    await former.server.kill();
+    const late = await open(cluster);
+    await areReady(late);
+
+    expect(await late.tryAcquireLock(null, 'key', HELD_MS)).to.equal(true);
   });
 
   it('gives no held lock away when it is restarted without its data, and votes again soon', async () => {

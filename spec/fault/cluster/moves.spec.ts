@@ -45,6 +45,25 @@ describe('A slot that moves to another node of a cluster', () => {
     expect(await grantedAgain(witness, held)).to.deep.equal([]);
   });
 
+  it('votes again soon after a later FLUSHALL, also where only the former node had a replica', async () => {
+    const cluster = await start();
+    await cluster.add(await cluster.ownerOf(SECOND));
+    const [lock, next] = [await open(cluster), await cluster.add()];
+    await areReady(lock);
+    await moveSlot(cluster, SECOND, next);
+    await until(() => !isReady(lock), 'the move is noticed');
+    await areReady(lock);
+    const { id } = next;
+    const notes = async (): Promise<string> =>
+      String(await (await cluster.ownerOf(FIRST)).command('HGET', '{redlock:258}redlock:guard', 'memory'));
+    await until(async () => (await notes()).includes(id), 'another vote has noted the new node');
+    await next.command('FLUSHALL');
+    await until(() => !isReady(lock), 'the loss is noticed');
+    await areReady(lock);
+
+    expect(await lock.tryAcquireLock(null, 'key', HELD_MS)).to.equal(true);
+  });
+
   it('gives no held lock away in one step, where the server can, and its vote is back soon', async () => {
     const cluster = await start();
     const [holder, witness] = [await open(cluster), await open(cluster)];

@@ -4,7 +4,8 @@ import { addressesOf, loggedInto, thrownBy, UNHURRIED, useLocks } from '../../in
 import { freePort } from '../../support/freePort';
 import { RedisServer } from '../../support/RedisServer';
 import { TcpSwitch } from '../../support/TcpSwitch';
-import { areReady, by, statesOf, useClusters } from './setup';
+import { until } from '../../support/until';
+import { areReady, by, isGrantedTo, statesOf, useClusters } from './setup';
 
 const TTL_MS = 60_000;
 /** Longer than a test: an error that cannot heal is not waited for. */
@@ -67,6 +68,33 @@ describe('The settings for a cluster', () => {
     const lock = await locks.open({ connection: { cluster: [...dead, node.address].join() }, options: UNHURRIED });
 
     expect(await lock.tryAcquireLock(null, 'key', TTL_MS)).to.equal(true);
+  });
+
+  it('may name first a node that has left the cluster, and still runs', async () => {
+    const cluster = await start();
+    const gone = await cluster.add();
+    await Promise.all(cluster.nodes.slice(0, 3).map((node) => node.command('CLUSTER', 'FORGET', gone.id)));
+    await gone.command('CLUSTER', 'RESET', 'HARD');
+    const lock = await locks.open({ connection: by(gone, cluster.nodes[0] ?? expect.fail()), options: UNHURRIED });
+
+    expect(await lock.tryAcquireLock(null, 'key', TTL_MS)).to.equal(true);
+  });
+
+  it('may name one address behind which the cluster is made anew', async () => {
+    const [cluster, next] = await Promise.all([start(), start()]);
+    const entry = await TcpSwitch.start(cluster.nodes[0]?.port ?? 0);
+    try {
+      const lock = await locks.open({ connection: { cluster: `127.0.0.1:${entry.port}` } });
+      await areReady(lock);
+      await cluster.stop();
+      entry.turnTo(next.nodes[0]?.port ?? 0);
+      await until(() => statesOf(lock).includes('quarantined'), 'the lock has found the new cluster');
+
+      expect(await isGrantedTo(lock, 'key'), 'the former one may have had it').to.equal(false);
+      await lock.close(null);
+    } finally {
+      await entry.close();
+    }
   });
 
   it('may name a replica', async () => {
