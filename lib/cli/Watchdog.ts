@@ -5,31 +5,40 @@ import { isAtTerminal } from './parent';
 
 /**
  * Its first line says that it can get signals. It reads about the work, and waits for the end of its input: then this
- * process was killed. While this process is stopped, so is the work, since nobody renews its lock. No path is in it:
- * `pkill -f redlock` must not find it. Otherwise it would seem that the command got the signal, too.
+ * process was killed. While this process is stopped, so is the work, since nobody renews its lock. If it was continued
+ * meanwhile, it has to continue the work once more. No path is in it: `pkill -f redlock` must not find it. Otherwise it would seem
+ * that the command got the signal, too.
  */
 const SCRIPT = `
+has_variable() {
+  [ "$variable" = none ] || tr '\\0' '\\n' < "$at/environ" | grep -q "^$variable="
+}
 tell() {
   found=
   for at in /proc/[0-9]*; do
     read -r stat < "$at/stat" || continue
     set -- "$1" \${stat##*) }
     [ "$2" != Z ] || continue
-    [ "$5" = "$session" ] || [ "$at/fd/$descriptor" -ef "/proc/$$/fd/3" ] || continue
+    { [ "$5" = "$session" ] && has_variable; } || [ "$at/fd/$descriptor" -ef "/proc/$$/fd/3" ] || continue
     kill -s "$1" "\${at##*/}" && found=yes
   done
   [ -e /proc/self ] || { kill -s "$1" -- "-$session" && found=yes; }
+}
+is_stopped() {
+  read -r stat < "/proc/$PPID/stat" || stat=") $(ps -o state= -p "$PPID")"
+  case "\${stat##*) }" in T*) ;; *) false ;; esac
 }
 until_ended() {
   left=$looks
   while tell "$1"; [ "$found" ] && [ "$left" -gt 0 ]; do sleep "$every"; left=$((left - 1)); done
 }
 echo
-read -r session descriptor every looks message || exit
+read -r session variable descriptor every looks message || exit
 exec 4>&2 2> /dev/null
 while sleep "$every" && kill -0 "$$"; do
-  read -r stat < "/proc/$PPID/stat" || stat=") $(ps -o state= -p "$PPID")"
-  case "\${stat##*) }" in T*) tell STOP ;; esac
+  is_stopped || continue
+  tell STOP
+  is_stopped || kill -s CONT "$PPID"
 done 4>&- > /dev/null &
 read -r _
 kill "$!"
@@ -55,31 +64,32 @@ const ENDING_SHARE = 1 / 4;
 /**
  * A process beside the command. When this process is killed, it ends the work. And it shows who gets a signal: a terminal
  * sends one to its process group, and systemd to each process of a service. Then the watchdog dies of it, and the command
- * has got it, too.
+ * has got it, too. What stops or kills a whole job must not reach it. So at a terminal, a second one in the group shows the signals.
  */
 export class Watchdog {
   /** Whether the command is in the session and the process group of this process. */
   readonly isAtTerminal = isAtTerminal();
   /** An open file. Its name has the id of this process, so it shows which processes belong to the command. */
   readonly mark = existsSync('/proc/self/stat') ? openSync('/proc/self/stat', 'r') : 'ignore';
-  #process: ChildProcess | null = null;
+  /** By whether each is apart from the process group of this process. That one knows the work. */
+  readonly #processes = new Map<boolean, ChildProcess>();
   #work = '';
   #isStopped = false;
   readonly #seen = new Map<NodeJS.Signals, number>();
   /** Fulfilled when it can get signals. Without a shell, as in some containers, there is no watchdog, and no wait. */
-  readonly ready = new Promise<void>((resolve) => this.#start(resolve));
+  readonly ready = Promise.all([this.#start(true), this.isAtTerminal && this.#start(false)]);
 
   /**
-   * @param session that of the command; null where it has none of its own
+   * @param variable what the work has in its environment, where it shares its session with others
    * @param descriptor the number that the {@link mark} has there
    * @param lock its name in the message
    */
-  watch(session: number | null, descriptor: number, ttlMs: number, lock: string): void {
+  watch(session: number, variable: string | null, descriptor: number, ttlMs: number, lock: string): void {
     const everyMs = Math.min(LOOK_MS, ttlMs * LOOK_SHARE);
     const looks = Math.ceil((ttlMs * ENDING_SHARE) / everyMs);
     const message = `redlock: redlock was killed, and its command has to end: nobody renews the lock ${lock}`;
-    this.#work = `${session ?? 'none'} ${descriptor} ${everyMs / 1_000} ${looks} ${message}\n`;
-    this.#process?.stdin?.write(this.#work);
+    this.#work = `${session} ${variable ?? 'none'} ${descriptor} ${everyMs / 1_000} ${looks} ${message}\n`;
+    this.#processes.get(true)?.stdin?.write(this.#work);
   }
 
   /** Whether others got this signal at the same time. */
@@ -97,26 +107,28 @@ export class Watchdog {
 
   stop(): void {
     this.#isStopped = true;
-    this.#process?.kill('SIGKILL');
+    for (const child of this.#processes.values()) child.kill('SIGKILL');
   }
 
-  #start(onReady: () => void): void {
-    const options = { detached: !this.isAtTerminal, cwd: '/' };
-    const child = spawn('/bin/sh', ['-c', SCRIPT], { ...options, stdio: ['pipe', 'pipe', 'inherit', this.mark] });
-    this.#process = child;
-    child.on('error', () => onReady());
-    child.stdin?.on('error', () => {}).write(this.#work);
+  #start(detached: boolean): Promise<void> {
+    const child = spawn('/bin/sh', ['-c', SCRIPT], {
+      detached,
+      cwd: '/',
+      stdio: ['pipe', 'pipe', 'inherit', this.mark],
+    });
+    this.#processes.set(detached, child);
+    child.stdin?.on('error', () => {}).write(detached ? this.#work : '');
     // Before its first line, it may still be in the process group of this process, and get signals that are not for all.
     let isReady = false;
-    child.stdout?.once('data', () => {
-      isReady = true;
-      onReady();
-    });
+    child.stdout?.once('data', () => (isReady = true));
     child.on('exit', (_, signal) => {
-      onReady();
       if (signal === null || this.#isStopped) return;
       if (isReady) this.#seen.set(signal, performance.now());
-      this.#start(() => {});
+      void this.#start(detached);
+    });
+    return new Promise((resolve) => {
+      child.on('error', () => resolve()).on('exit', () => resolve());
+      child.stdout?.once('data', () => resolve());
     });
   }
 }

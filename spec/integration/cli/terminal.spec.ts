@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { until } from '../../support/until';
@@ -7,6 +7,7 @@ import { REDLOCK, urisOf, useCommand } from './command';
 import { useWork } from './work';
 
 const redlock = REDLOCK.join(' ');
+const UNTIL_GO = 'until [ -e go ] || [ ! -e work ]; do sleep 0.05; done';
 
 describe('The command redlock leaves the terminal to its command', function () {
   this.timeout(300_000);
@@ -20,6 +21,7 @@ describe('The command redlock leaves the terminal to its command', function () {
     const shell = `cd "$0" && (${typing}) | { script -qec "$1" /dev/null; touch over; }`;
     return start([work.path, script], undefined, ['sh', '-c', shell]);
   };
+  const ownId = (): number => Number(readFileSync(join(work.path, 'own'), 'utf8'));
   const type = (): void => writeFileSync(join(work.path, 'type'), '');
 
   it('which can read it, also under another lock', async () => {
@@ -68,6 +70,36 @@ describe('The command redlock leaves the terminal to its command', function () {
     work.finish();
     await ended;
     expect(work.noted()).to.eql(['begin', 'INT', 'end', '0']);
+  });
+
+  /** As Python's `subprocess` and `ssh` do. */
+  const WITHOUT_FILES = `bash -c './work 50>&- 51>&- &'`;
+
+  for (const signal of ['TERM', 'KILL']) {
+    it(`and knows work that has closed its files, so that SIG${signal} ends it`, async () => {
+      const { ended } = at(`${redlock} run job -- ${WITHOUT_FILES} < /dev/tty & echo $! > own; ${UNTIL_GO}`);
+      await work.begun();
+      await until(() => ownId() > 0, 'its id is known');
+      process.kill(ownId(), `SIG${signal}`);
+      await until(() => !work.isWorking(), 'the work has ended');
+      expect(work.noted()).to.eql(['begin', 'TERM']);
+      work.finish();
+      type();
+      await ended;
+    });
+  }
+
+  it('and ends work in another process group when the whole job is killed', async () => {
+    const job = `${redlock} run job -- sh -c "timeout 600 ./work; true"`;
+    const { ended } = at(`bash --norc -ic '${job} & echo $! > own; ${UNTIL_GO}'`);
+    await work.begun();
+    await until(() => ownId() > 0, 'its id is known');
+    process.kill(-ownId(), 'SIGKILL');
+    await until(() => !work.isWorking(), 'the work has ended');
+    expect(work.noted()).to.include('TERM');
+    work.finish();
+    type();
+    await ended;
   });
 
   it('and ends its command when the terminal is closed', async () => {
