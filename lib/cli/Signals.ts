@@ -18,6 +18,8 @@ export class Signals {
   readonly watchdog = new Watchdog();
   /** Null before the start of the command, and after its end. */
   work: Work | null = null;
+  /** Whether SIGTERM has come. It reaches the command a moment later, or has reached it before. */
+  isTerminated = false;
   readonly #underway = new Set<NodeJS.Signals>();
 
   constructor() {
@@ -39,6 +41,7 @@ export class Signals {
   async #receive(signal: NodeJS.Signals): Promise<void> {
     const { work } = this;
     if (work === null) return this.beforeStart.abort(signal);
+    this.isTerminated ||= signal === 'SIGTERM';
     // `timeout` signals its child, and then the group of its child. That is one signal for the command.
     if (this.#underway.has(signal)) return;
     this.#underway.add(signal);

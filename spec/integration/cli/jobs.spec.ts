@@ -6,6 +6,8 @@ import { addressesOf, useLocks, useMasters } from '../lock/locks';
 import { REDLOCK, urisOf, useCommand } from './command';
 import { useWork } from './work';
 
+const NOTE = 'job redlock:once';
+
 describe('The command redlock runs a job of many hosts', function () {
   this.timeout(300_000);
   const masters = useMasters(3);
@@ -44,6 +46,35 @@ describe('The command redlock runs a job of many hosts', function () {
     first.child.kill('SIGKILL');
     expect(await next.ended).to.include({ code: 0, output: 'done\n' });
   });
+
+  it('on another host with --retry when SIGTERM has ended the first one, whatever its exit code is', async () => {
+    const first = host(RETRIED, 'exec ./work');
+    await work.begun();
+    const next = host(RETRIED, 'echo done');
+    await waiting(1);
+    first.child.kill('SIGTERM');
+    expect((await first.ended).code).to.equal(0);
+    expect(await next.ended).to.include({ code: 0, output: 'done\n' });
+  });
+
+  for (const [retry, key] of [
+    ['', 'job'],
+    ['--retry', 'job redlock:once'],
+  ] as const) {
+    it(`and notes all of its time after a wait for "${key}"`, async () => {
+      const lock = await locks.open({ connections: addressesOf(masters) });
+      const held = await lock.mutex(key).acquire({ autoRenew: true });
+      const { ended } = host(`--once-per 10m ${retry}`, retry === '' ? './work' : 'true');
+      await until(async () => ((await lock.inspect(null, key)).waiters[0]?.waitedMs ?? 0) > 3000, 'it has waited');
+      const sinceMs = performance.now();
+      await held.release();
+      await (retry === '' ? work.begun() : ended);
+      const leftMs = Math.max(...(await Promise.all(masters.map((one) => one.command('PTTL', NOTE)))).map(Number));
+      expect(leftMs + performance.now() - sinceMs).to.be.above(589_000);
+      work.finish();
+      expect((await ended).code).to.equal(0);
+    });
+  }
 
   it('on no other host without --retry when the first one dies', async () => {
     const first = host('--skip --once-per 10m --ttl 2s', './work');
