@@ -148,9 +148,7 @@ export function undecided(
   why = '',
 ): ConnectionException {
   const what = `The lock ${quoted(keys)} could not be ${DONE[operation]}${why}`;
-  const exception = noQuorum(context, what, voters, masters);
-  exception.withDetails('key', keys.join());
-  return exception;
+  return noQuorum(context, what, voters, masters).withDetails('key', keys.join());
 }
 
 function quoted(keys: readonly string[]): string {

@@ -5,7 +5,7 @@ import { ErrorCode } from '../contract/ErrorCode';
 import { withPlaces } from '../protocol/lockKind';
 import type { Extended, Hold, Released } from '../round/Hold';
 import type { Vote, Votes } from '../round/Votes';
-import { NOT_WAITED_FOR } from '../round/noQuorum';
+import { describeFault, NOT_WAITED_FOR } from '../round/noQuorum';
 
 /**
  * A lock may be handed over again before any former token has ended. It must not collect them without end. A master
@@ -146,17 +146,9 @@ export class VotedOutcome implements ReleaseOutcome {
   }
 }
 
+const WORDS = { granted: 'released', taken: 'gone', absent: 'not held' } as const;
+
 function inWords(vote: Vote | null): string {
-  switch (vote?.kind) {
-    case undefined:
-      return NOT_WAITED_FOR;
-    case 'granted':
-      return 'released';
-    case 'taken':
-      return 'gone';
-    case 'absent':
-      return 'not held';
-    case 'none':
-      return `${vote.error.kind} (${vote.error.message})`;
-  }
+  if (vote === null) return NOT_WAITED_FOR;
+  return vote.kind === 'none' ? describeFault(vote.error) : WORDS[vote.kind];
 }

@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import type { ApplicationException } from 'pip-services4-commons-node';
-import { answeredWithin } from '../config/answeredWithin';
+import { answeredWithin } from '../contract/CancelSignal';
 import type { ConnectionConfig } from '../config/ConnectionConfig';
 import type { LockConfig } from '../config/LockConfig';
 import { quorumOf } from '../config/LockOptions';
@@ -96,23 +96,12 @@ export class Lifecycle {
   /** May be called twice, and before any `open`. */
   async close(context: ContextLike, drainMs: number): Promise<void> {
     const state = this.#state;
-    switch (state.kind) {
-      case 'closed':
-        return;
-      case 'closing':
-        return state.closed;
-      case 'opening':
-        state.cancel.abort(closed(context));
-        return this.#end(
-          state.opened.then(
-            (session) => session.close(),
-            () => {},
-          ),
-          null,
-        );
-      case 'open':
-        return this.#end(state.session.close(drainMs), state.session);
-    }
+    if (state.kind === 'closed') return;
+    if (state.kind === 'closing') return state.closed;
+    if (state.kind === 'open') return this.#end(state.session.close(drainMs), state.session);
+    state.cancel.abort(closed(context));
+    const ended = state.opened.catch(() => null).then((session) => session?.close());
+    return this.#end(ended, null);
   }
 
   #end(work: Promise<void>, session: Session | null): Promise<void> {

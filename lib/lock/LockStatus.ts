@@ -59,9 +59,7 @@ export const NOT_OPEN: LockStatus = {
   ...{ held: 0, waiters: 0, leases: [], waits: [] },
 };
 
-/**
- * @internal The status of one master now.
- */
+/** @internal The status of one master now. */
 export function masterStatus(master: Master): MasterStatus {
   const { state } = master;
   const isReady = state.kind === 'ready';

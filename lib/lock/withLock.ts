@@ -1,4 +1,4 @@
-import { answeredWithin } from '../config/answeredWithin';
+import { answeredWithin } from '../contract/CancelSignal';
 import type { ContextLike } from '../contract/Context';
 import { onEnd, tellEnd } from '../lease/endOfLease';
 import { deadlock, lockTimeout, lost } from '../lease/errors';

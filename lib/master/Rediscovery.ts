@@ -39,7 +39,7 @@ export class Rediscovery {
       this.#timerChanges = timerChanges();
       for (const wake of this.#sleepers) wake();
     }
-    if (this.#isAsking || !this.#isAnyAway()) return;
+    if (this.#isAsking || !this.followers.masters.some(isAway)) return;
     this.#isAsking = true;
     void this.#ask().finally(() => (this.#isAsking = false));
   }
@@ -53,17 +53,13 @@ export class Rediscovery {
     for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LAST_PAUSE_MS)) {
       try {
         await pause(pauseMs, signal, this.#sleepers);
-        if (!this.#isAnyAway()) return;
+        if (!this.followers.masters.some(isAway)) return;
         if (this.#follow(await this.resolve(signal))) pauseMs = FIRST_PAUSE_MS / 2;
       } catch {
         // Discovery does not answer, or names what cannot be used. The masters stay as they are.
         if (signal.aborted) return;
       }
     }
-  }
-
-  #isAnyAway(): boolean {
-    return this.followers.masters.some(isAway);
   }
 
   /**

@@ -166,9 +166,9 @@ export class Voter {
         (sent) => {
           const reply = holdsReply(this.master.address, sent);
           if (typeof reply === 'boolean') votes.cast(this.index, reply ? GRANTED : GONE);
-          else this.#castNone(votes, reply);
+          else this.#refuse(votes, reply);
         },
-        (error: MasterError) => this.#castNone(votes, error),
+        (error: MasterError) => this.#refuse(votes, error),
       );
   }
 
@@ -198,13 +198,9 @@ export class Voter {
   }
 
   /** A master that may have lost its memory has to be admitted again. */
-  #castNone(votes: Votes, error: MasterError): void {
+  #refuse(votes: Votes, error: MasterError): boolean {
     if (error.kind === 'unadmitted') this.master.readmit(error);
     votes.cast(this.index, { kind: 'none', error });
-  }
-
-  #refuse(votes: Votes, error: MasterError): boolean {
-    this.#castNone(votes, error);
     return false;
   }
 }

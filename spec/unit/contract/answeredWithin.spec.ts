@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { expect } from 'chai';
-import { answeredWithin } from '../../../lib/config/answeredWithin';
+import { answeredWithin } from '../../../lib/contract/CancelSignal';
 
 describe('answeredWithin', () => {
   it('lets many calls wait with one signal, without a warning of Node', async () => {
