@@ -205,6 +205,18 @@ export const REGRESSIONS: Readonly<Record<string, Schedule>> = {
       { afterMs: 0, kind: 'acquire', client: 0, keys: ['a'], ttlMs: 100, timeoutMs: 200, ...plain(1) },
     ],
   },
+  'a process gave no more signs of its list after its clock was set back, and took the list for unused': {
+    seed: 86646660,
+    masters: 3,
+    clients: 1,
+    latencyMs: 25,
+    outageTimeoutMs: 700,
+    steps: [
+      { afterMs: 500, kind: 'cut-answers', client: 0, master: 1, ms: 1500 },
+      { afterMs: 40, kind: 'cut', client: 0, master: 0, ms: 4000 },
+      { afterMs: 0, kind: 'set-clock', client: 0, ms: -3_600_000 },
+    ],
+  },
 };
 
 function plain(heldMs: number | null) {
