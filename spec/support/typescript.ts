@@ -6,6 +6,9 @@ import { buildSync } from 'esbuild';
 import { endWithProcess } from './endWithProcess';
 import { removeFolder } from './removeFolder';
 
+/** The specs cause the warnings of the lock on purpose. They would hide the results. */
+export const QUIET = '--disable-warning=RedisLockWarning';
+
 /**
  * The arguments of node for a TypeScript file. Everything that is started here is CommonJS. Without the support of tsx
  * for ES modules, which needs another thread, a process starts twice as fast.
@@ -14,7 +17,7 @@ export const TYPESCRIPT: readonly string[] = ['--require', require.resolve('tsx/
 
 /** Runs a TypeScript file in its own process, which ends with this one. See {@link bundle}. */
 export function forkTypescript(file: string, args: readonly string[] = [], options: ForkOptions = {}): ChildProcess {
-  const child = fork(bundle(file), [...args], { execArgv: [], ...options });
+  const child = fork(bundle(file), [...args], { execArgv: [QUIET], ...options });
   const unhook = endWithProcess(() => child.kill('SIGKILL'));
   child.once('exit', () => unhook());
   return child;

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { addressesOf, useLocks, useMasters } from '../../integration/lock/locks';
 import { keptOn } from '../../integration/lease/keptOn';
-import { TYPESCRIPT } from '../../support/typescript';
+import { QUIET, TYPESCRIPT } from '../../support/typescript';
 
 const FIXTURE = join(__dirname, 'fixtures/hold.ts');
 const TTL_MS = 1500;
@@ -27,7 +27,7 @@ describe('A holder whose process is stopped for longer than its ttl', function (
 
   it('finds the lease lost when it continues, gets the signal, and does not release the lock of the next holder', async () => {
     const config = { connections: addressesOf(masters), options: { retry_timeout: 10 } };
-    const holder = spawn(process.execPath, [...TYPESCRIPT, FIXTURE, JSON.stringify(config), String(TTL_MS)], {
+    const holder = spawn(process.execPath, [QUIET, ...TYPESCRIPT, FIXTURE, JSON.stringify(config), String(TTL_MS)], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     child = holder;
