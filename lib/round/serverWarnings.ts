@@ -3,29 +3,22 @@ import type { Master } from '../master/Master';
 import type { ServerInfo } from '../master/ServerInfo';
 import { isDurable } from '../recovery/lives';
 
-interface Warning {
-  readonly message: string;
-  /** Each cause is told once. */
-  readonly cause: string;
-}
-
 /**
- * What an operator should know of the server behind a master.
+ * Tells an operator what to know of the server behind a master, once for each cause.
  *
  * @param shared the masters with the same server
  * @param spare how many masters may be away while there is a quorum
  * @param durable whether the operator says that a restart loses nothing
  */
-export function serverWarnings(
+export function warnOfServer(
   { label, endpoint }: Master,
   server: ServerInfo,
   shared: readonly Master[],
   spare: number,
   durable: boolean,
-): readonly Warning[] {
+  warn: (message: string, cause?: string) => void,
+): void {
   const { runId, maxmemoryPolicy: policy } = server;
-  const warnings: Warning[] = [];
-  const warn = (message: string, cause = message): void => void warnings.push({ message, cause });
   if (policy !== 'noeviction') {
     warn(`Redis master ${label} may evict locks: its maxmemory-policy is ${policy}`, `eviction ${runId}`);
   }
@@ -45,5 +38,4 @@ export function serverWarnings(
       `shared ${runId} ${shared.length}`,
     );
   }
-  return warnings;
 }

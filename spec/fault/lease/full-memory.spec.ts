@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { ConflictException } from 'pip-services4-commons-node';
+import { TRY_ACQUIRE } from '../../../lib/protocol/acquire';
 import { addressesOf, standsOnAll, thrownBy } from '../../integration/lock/locks';
 import { UNHURRIED, useLocks, useMasters, valuesOn } from '../../integration/lock/locks';
 import { until } from '../../support/until';
@@ -36,6 +37,15 @@ describe('Masters whose memory is full', () => {
 
     expect(lease.remaining()).to.be.above(TTL_MS);
     for (const key of KEYS) await isLonger(key);
+  });
+
+  it('refuse the trial by which a lock finds out that it is ready again', async () => {
+    const trial = (): Promise<unknown> | undefined => masters[0]?.command('EVAL', TRY_ACQUIRE.source, 1, 'trial');
+    await limit(1);
+    expect(await trial()?.catch(String)).to.match(/OOM/);
+    await limit(0);
+
+    expect(await trial()).to.equal(1);
   });
 
   it('shorten a lock', async () => {
