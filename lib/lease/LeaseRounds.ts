@@ -162,10 +162,7 @@ export class LeaseRounds {
     }
     // After `close` nobody can release it. A timer would only keep the closed session in memory.
     const remaining = (): number => (this.session.isClosed ? 0 : endMs - performance.now());
-    const onEnd = (): void => {
-      if (!this.session.isClosed) this.#releaseRest(hold);
-    };
-    new ExpiryTimer(queues.farTimers, remaining, onEnd).start();
+    new ExpiryTimer(queues.farTimers, remaining, () => this.session.isClosed || this.#releaseRest(hold)).start();
   }
 
   onLost(lease: Holding, hold: Hold, why: string): void {

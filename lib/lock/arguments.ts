@@ -93,9 +93,9 @@ function keyBytes(context: ContextLike, key: string): number {
  * @throws BadRequestException BAD_KEY, also for no key, a repeated key or too many keys
  */
 export function checkKeys(context: ContextLike, keys: string | readonly string[]): readonly string[] {
-  const all = typeof keys === 'string' ? [keys] : keys;
-  const isList: boolean = Array.isArray(all);
-  if (!isList || all.length === 0) {
+  if (typeof keys === 'string' && keyBytes(context, keys) > 0) return Object.freeze([keys]);
+  const all = keys as readonly string[];
+  if (!Array.isArray(keys) || all.length === 0) {
     throw bad(context, ErrorCode.BAD_KEY, 'key', textOf(keys), 'a string, or a list of at least one');
   }
   if (all.length > MOST_KEYS) {

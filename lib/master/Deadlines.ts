@@ -12,7 +12,7 @@ const IDLE_MS = 100;
  */
 export class Deadlines {
   /** Null before the first reply on this connection. */
-  #lastReplyMs: number | null = null;
+  lastReplyMs: number | null = null;
   readonly #startedMs: number[] = [];
   /** The index of the oldest command in flight. Those before it have their replies. */
   #oldest = 0;
@@ -34,7 +34,7 @@ export class Deadlines {
 
   /** Whether nothing is in flight, and the last reply on this connection came some time ago. */
   get isIdle(): boolean {
-    return this.count === 0 && this.#lastReplyMs !== null && performance.now() - this.#lastReplyMs > IDLE_MS;
+    return this.count === 0 && this.lastReplyMs !== null && performance.now() - this.lastReplyMs > IDLE_MS;
   }
 
   /** A command was sent. */
@@ -68,14 +68,14 @@ export class Deadlines {
     }
     // The timer runs on. To set it again with each command would cost more than all the rest here.
     if (this.mayEnd && this.count === 0) this.#timer?.keepAlive(false);
-    this.#lastReplyMs = performance.now();
-    return this.#lastReplyMs - startedMs;
+    this.lastReplyMs = performance.now();
+    return this.lastReplyMs - startedMs;
   }
 
   /** The connection and its commands are lost. */
   clear(): void {
     this.#startedMs.length = this.#oldest = 0;
-    this.#lastReplyMs = null;
+    this.lastReplyMs = null;
     this.#stopTimer();
   }
 
@@ -92,9 +92,9 @@ export class Deadlines {
       return;
     }
     // After this process has stood still, timers run before sockets are read. The reply may be there already.
-    const lastReplyMs = this.#lastReplyMs;
+    const lastReplyMs = this.lastReplyMs;
     this.#cancel = afterSockets(() => {
-      if (this.#lastReplyMs !== lastReplyMs) return this.#startTimer();
+      if (this.lastReplyMs !== lastReplyMs) return this.#startTimer();
       this.#cancel = null;
       this.onExpired();
     });

@@ -21,8 +21,8 @@ function messageOf(name: string, body: string, numKeys: number, args: readonly A
   // It has a token, which is to stay in memory no longer than necessary.
   if (last === null) queueMicrotask(() => (last = null));
   const count = String(numKeys);
-  let text = bulk(name) + bulk(body) + bulk(count);
-  for (const arg of args) text += bulk(String(arg));
+  let text = ascii(name) + (name === 'eval' ? bulk(body) : ascii(body)) + ascii(count);
+  for (const arg of args) text += typeof arg === 'number' ? ascii(String(arg)) : bulk(arg);
   const shown = [body, count, ...args.slice(0, numKeys).map(String), '?'];
   return (last = { body, args, numKeys, text, shown });
 }
@@ -88,9 +88,9 @@ function initPromise(this: Command): void {
 }
 Object.defineProperty(ScriptCall.prototype, 'initPromise', { value: initPromise });
 
-function bulk(text: string): string {
-  return `$${Buffer.byteLength(text)}\r\n${text}\r\n`;
-}
+const bulk = (text: string): string => `$${Buffer.byteLength(text)}\r\n${text}\r\n`;
+/** The same for a text that is known to have one byte for each character. */
+const ascii = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
 /** Where the text of commands goes. */
 interface Destination {

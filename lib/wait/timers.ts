@@ -104,8 +104,9 @@ export class ExpiryTimer {
 
   /** Starts it, or starts it again with the time that is left now. */
   start(): void {
-    this.stop();
     const leftMs = this.remaining();
+    // Each renewal comes here, and mostly the timer stays among the far ones.
+    if (leftMs <= NEAR_MS || this.#timer !== null) this.stop();
     if (leftMs > NEAR_MS) this.far.add(this);
     else this.#timer = new Timer(() => this.look(), Math.ceil(leftMs), true);
   }
