@@ -1,7 +1,7 @@
 import { startMasters } from '../spec/support/masters';
-import { rowsOf, type Measured, type Row } from './besideRows';
+import { rowsOf } from './besideRows';
 import { OWN } from './contenders';
-import { interleaved, percentile, type Figures } from './measure';
+import { interleaved, percentile, type Figures, type Measured, type Row } from './measure';
 import type { WorkerProcess } from './WorkerProcess';
 
 /**

@@ -5,7 +5,7 @@ import { grow } from './contention';
 import { endpointsOf } from './Endpoint';
 import { handOversMs } from './handOver';
 import { byLease } from './leases';
-import { inFlight, median, sequential, type Contender } from './measure';
+import { inFlight, median, sequential, type Contender, type Measured, type Row } from './measure';
 import { holdRefused, refusedLibrary } from './refused';
 import { acquireMany, releaseMany, spent } from './renewals';
 import { msPerSection, runSections } from './sections';
@@ -17,21 +17,6 @@ const LEASES = { ttlMs: 3000, forMs: 2500 };
 const IDLE = { waiters: 2000, ttlMs: 60_000, settlingMs: 6000, forMs: 2000 };
 /** Until then, the library has noticed a lost master. */
 const NOTICING_MS = 1500;
-
-/** The same measurement for both versions. Less is better. */
-export interface Row {
-  readonly title: string;
-  readonly masters: number;
-  readonly rounds: number;
-  /** How many measurements do not count; as many as for all pairs where it is left out. */
-  readonly warmUp?: number;
-  open(masters: readonly Master[], version: string): Promise<Measured>;
-}
-
-export interface Measured {
-  measure(): Promise<number>;
-  close(): Promise<unknown>;
-}
 
 /** @param crew grows as needed, and is stopped by the caller */
 export function rowsOf(rounds: number, windowMs: number, crew: WorkerProcess[]): readonly Row[] {

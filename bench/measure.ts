@@ -1,3 +1,4 @@
+import type { Master } from '../spec/support/Master';
 import type { Comparison } from './chart';
 import type { Side } from './messages';
 
@@ -7,6 +8,21 @@ export interface Contender {
   /** Acquires and releases the lock for a key. Throws when it does not get the lock. */
   pair(key: string): Promise<void>;
   close(): Promise<void>;
+}
+
+/** The same measurement for both versions. Less is better. */
+export interface Row {
+  readonly title: string;
+  readonly masters: number;
+  readonly rounds: number;
+  /** How many measurements do not count; as many as for all pairs where it is left out. */
+  readonly warmUp?: number;
+  open(masters: readonly Master[], version: string): Promise<Measured>;
+}
+
+export interface Measured {
+  measure(): Promise<number>;
+  close(): Promise<unknown>;
 }
 
 /** The results of one contender. */

@@ -1,8 +1,7 @@
 import type { Lease, RedisLock, TryLeaseOptions } from '../lib/index';
 import type { Master } from '../spec/support/Master';
-import type { Measured, Row } from './besideRows';
 import { openLock } from './contenders';
-import { sequential } from './measure';
+import { sequential, type Measured, type Row } from './measure';
 
 const KEY = 'bench:shared';
 /** The others hold the lock for as long as all measurements take. */

@@ -1,22 +1,23 @@
 import type { ICounters } from '../contract/component';
 import type { EventReader, Gauges, LockEvent } from './LockEvent';
 
-/** Each event has a counter by its name. Counters of other packages may return promises. */
+/** Each event has a counter by its name. */
 export function countIn(counters: ICounters): EventReader {
   return (event) => {
     if (event.kind === 'gauges') {
-      return Promise.all<unknown>(valuesIn(event.gauges).map(([name, value]) => counters.last(counterOf(name), value)));
+      return settled(valuesIn(event.gauges).map(([name, value]) => counters.last(counterOf(name), value)));
     }
     if (event.kind === 'warning') return;
     const times = timesIn(event).map(([name, ms]) => counters.stats(counterOf(name), ms));
-    return Promise.all<unknown>([...times, counters.incrementOne(counterOf(event.kind))]);
+    return settled([...times, counters.incrementOne(counterOf(event.kind))]);
   };
 }
 
 /** Prometheus rejects all metrics of a process if one name has a `-`. The name of a master may have any character. */
-function counterOf(name: string): string {
-  return `redlock.${name.replaceAll(/[^\w.]/g, '_')}`;
-}
+const counterOf = (name: string): string => `redlock.${name.replaceAll(/[^\w.]/g, '_')}`;
+
+/** Counters of other packages may return promises. */
+const settled = (results: readonly unknown[]): Promise<unknown> => Promise.all(results);
 
 type Measurement = readonly [name: string, value: number];
 

@@ -359,10 +359,7 @@ export const DELIBERATE_FAULTS: readonly DeliberateFault[] = [
     inject: () =>
       replace(Records.prototype, 'endSuccession', async function (this: Records, reached) {
         const present = await this.read(reached);
-        return (
-          present.memory.began === 'successor' &&
-          this.learn(present, this.list.id, [], this.numberOf([]))
-        );
+        return present.memory.began === 'successor' && this.learn(present, this.list.id, [], this.numberOf([]));
       }),
   },
   {
