@@ -10,8 +10,9 @@ import { isAtTerminal } from './parent';
  * that the command got the signal, too.
  */
 const SCRIPT = `
-has_variable() {
-  [ "$variable" = none ] || tr '\\0' '\\n' < "$at/environ" | grep -q "^$variable="
+is_marked() {
+  case "none $command $found " in *" $1 "* | *" $2 "* | "$variable "*) return ;; esac
+  tr '\\0' '\\n' < "$at/environ" | grep -q "^$variable="
 }
 tell() {
   found=
@@ -19,9 +20,10 @@ tell() {
     read -r stat < "$at/stat" || continue
     set -- "$1" \${stat##*) }
     [ "$2" != Z ] || continue
-    { [ "$5" = "$session" ] && has_variable; } || [ "$at/fd/$descriptor" -ef "/proc/$$/fd/3" ] || continue
-    kill -s "$1" "\${at##*/}" && found=yes
+    { [ "$5" = "$session" ] && is_marked "\${at##*/}" "$3"; } || [ "$at/fd/$descriptor" -ef "/proc/$$/fd/3" ] || continue
+    kill -0 "\${at##*/}" && found="$found \${at##*/}"
   done
+  [ -z "$found" ] || kill -s "$1" $found
   [ -e /proc/self ] || { kill -s "$1" -- "-$session" && found=yes; }
 }
 is_stopped() {
@@ -33,7 +35,7 @@ until_ended() {
   while tell "$1"; [ "$found" ] && [ "$left" -gt 0 ]; do sleep "$every"; left=$((left - 1)); done
 }
 echo
-read -r session variable descriptor every looks message || exit
+read -r command session variable descriptor every looks message || exit
 exec 4>&2 2> /dev/null
 while sleep "$every" && kill -0 "$$"; do
   is_stopped || continue
@@ -84,11 +86,11 @@ export class Watchdog {
    * @param descriptor the number that the {@link mark} has there
    * @param lock its name in the message
    */
-  watch(session: number, variable: string | null, descriptor: number, ttlMs: number, lock: string): void {
+  watch(pid: number, session: number, variable: string | null, descriptor: number, ttlMs: number, lock: string): void {
     const everyMs = Math.min(LOOK_MS, ttlMs * LOOK_SHARE);
     const looks = Math.ceil((ttlMs * ENDING_SHARE) / everyMs);
     const message = `redlock: redlock was killed, and its command has to end: nobody renews the lock ${lock}`;
-    this.#work = `${session} ${variable ?? 'none'} ${descriptor} ${everyMs / 1_000} ${looks} ${message}\n`;
+    this.#work = `${pid} ${session} ${variable ?? 'none'} ${descriptor} ${everyMs / 1_000} ${looks} ${message}\n`;
     this.#processes.get(true)?.stdin?.write(this.#work);
   }
 

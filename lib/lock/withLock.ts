@@ -131,25 +131,37 @@ async function inTurn<T>(
     const running = worksUnder(around.flatMap(({ keys }) => keys)).filter((one) => turnsOf.has(one.lease));
     turns = turnsFor(parents, [...around, ...(await worksWaiting(running)).map((one) => one.lease)]);
   }
-  const before = turns.flatMap((one) => lastTurns.get(one) ?? []);
-  let leave = (): void => {};
-  const ended = Promise.all([...before, new Promise<void>((resolve) => (leave = resolve))]);
+  const inherited = turns.flatMap((one) => turnsOf.get(one) ?? []);
+  const taken = (): readonly Promise<unknown>[] => turns.flatMap((one) => lastTurns.get(one) ?? []);
+  const wanted = { context, keys: lease.keys, timeoutMs: timeout ?? null };
+  const refuse = (): Error => lockTimeout(wanted, { answers: [], attempts: 0 }, startedMs, 0);
+  const waitFor = async (others: readonly Promise<unknown>[]): Promise<void> => {
+    lease.signal.throwIfAborted();
+    const isOver = Promise.race([Promise.all(others), new Promise<void>((resolve) => onEnd(lease, resolve))]);
+    await answeredWithin(
+      isOver,
+      Math.max(0, startedMs + (timeout ?? Infinity) - performance.now()),
+      signal ?? null,
+      refuse,
+    );
+  };
+  // Several turns are taken at once: the work that has one of them may want another.
+  while (turns.length > 1 && taken().length > 0) await waitFor(taken());
+  const before = taken();
+  let leave: (value?: unknown) => void = () => {};
+  const ended = Promise.all([...before, new Promise((resolve) => (leave = resolve))]);
   for (const one of turns) lastTurns.set(one, ended);
   // A call that gives up ends before the work that it has waited for.
   void ended.then(() => turns.forEach((one) => lastTurns.get(one) === ended && lastTurns.delete(one)));
   try {
-    if (before.length > 0 && lease.isValid()) {
-      const wanted = { context, keys: lease.keys, timeoutMs: timeout ?? null };
-      const refuse = (): Error => lockTimeout(wanted, { answers: [], attempts: 0 }, startedMs, 0);
-      const isOver = Promise.race([Promise.all(before), new Promise<void>((resolve) => onEnd(lease, resolve))]);
-      await answeredWithin(isOver, timeout ?? Infinity, signal ?? null, refuse);
-    }
+    if (before.length > 0) await waitFor(before);
     lease.signal.throwIfAborted();
-    turnsOf.set(lease, turns);
+    turnsOf.set(lease, [...turns, ...inherited]);
     return await work();
   } finally {
     turnsOf.delete(lease);
-    leave();
+    // Work that has taken a turn of this lease may go on.
+    leave(lastTurns.get(lease));
   }
 }
 

@@ -73,21 +73,25 @@ describe('The command redlock leaves the terminal to its command', function () {
   });
 
   /** As Python's `subprocess` and `ssh` do. */
-  const WITHOUT_FILES = `bash -c './work 50>&- 51>&- &'`;
+  const WITHOUT_FILES = {
+    'in the background': `bash -c './work 50>&- 51>&- &'`,
+    'and has another environment': `bash -c 'env -i ./work 50>&- 51>&- & wait'`,
+  };
 
-  for (const signal of ['TERM', 'KILL']) {
-    it(`and knows work that has closed its files, so that SIG${signal} ends it`, async () => {
-      const { ended } = at(`${redlock} run job -- ${WITHOUT_FILES} < /dev/tty & echo $! > own; ${UNTIL_GO}`);
-      await work.begun();
-      await until(() => ownId() > 0, 'its id is known');
-      process.kill(ownId(), `SIG${signal}`);
-      await until(() => !work.isWorking(), 'the work has ended');
-      expect(work.noted()).to.eql(['begin', 'TERM']);
-      work.finish();
-      type();
-      await ended;
-    });
-  }
+  for (const [how, command] of Object.entries(WITHOUT_FILES))
+    for (const signal of ['TERM', 'KILL']) {
+      it(`and knows work that has closed its files ${how}, so that SIG${signal} ends it`, async () => {
+        const { ended } = at(`${redlock} run job -- ${command} < /dev/tty & echo $! > own; ${UNTIL_GO}`);
+        await work.begun();
+        await until(() => ownId() > 0, 'its id is known');
+        process.kill(ownId(), `SIG${signal}`);
+        await until(() => !work.isWorking(), 'the work has ended');
+        expect(work.noted()).to.eql(['begin', 'TERM']);
+        work.finish();
+        type();
+        await ended;
+      });
+    }
 
   it('and ends work in another process group when the whole job is killed', async () => {
     const job = `${redlock} run job -- sh -c "timeout 600 ./work; true"`;

@@ -2,6 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { ConflictException, InvalidStateException } from 'pip-services4-commons-node';
 import type { Lease, RedisLock } from '../../../lib';
+import { until } from '../../support/until';
 import { soon } from '../wait/waiting';
 import { addressesOf, thrownBy, UNHURRIED, useLocks, useMasters } from './locks';
 
@@ -22,9 +23,9 @@ for (const way of ['within', 'reentrant'] as const) {
       lock
         .mutex(keys, { reentrant: way === 'reentrant' })
         .withLock(work, { ...(way === 'within' && within && { within }), ...(timeout && { timeout }) });
-    const counted = async (until: Promise<unknown> = pause(5)): Promise<void> => {
+    const counted = async (over: Promise<unknown> = pause(5)): Promise<void> => {
       most = Math.max(most, (working += 1));
-      await until;
+      await over;
       working -= 1;
     };
     const three = (keys: Keys, within: Lease): Promise<unknown> =>
@@ -67,6 +68,33 @@ for (const way of ['within', 'reentrant'] as const) {
 
     it('takes turns where its caller passes on the lease around it', async () => {
       await under('a', null, (outer) => under('a', outer, async () => await three('a', outer)));
+
+      expect(most).to.equal(1);
+    });
+
+    it('keeps the turn of its caller when it outlives that one', async () => {
+      await under(['a', 'b'], null, async (outer) => {
+        let [end, nested] = [(): void => {}, Promise.resolve<unknown>(null)];
+        await under('a', outer, async (inner) => {
+          nested = under('b', inner, () => counted(new Promise<void>((resolve) => (end = resolve))));
+          await until(() => working === 1, 'it works');
+        });
+        const next = under('b', outer, () => counted());
+        await pause(20).then(() => end());
+        await Promise.all([nested, next]);
+      });
+
+      expect(most).to.equal(1);
+    });
+
+    it('blocks no lease while it waits for another one', async () => {
+      const work: Work = (both) =>
+        Promise.all([
+          under('a', both, (inner) => pause(20).then(() => under('b', inner, () => counted()))),
+          under(['a', 'b'], both, () => counted()),
+        ]);
+      const all = under('a', null, (first) => under('b', first, work));
+      await soon(all, 'all work has ended');
 
       expect(most).to.equal(1);
     });
