@@ -21,11 +21,8 @@ const isOver = new AbortController();
  * process writes.
  */
 export function say(message: string): void {
-  if (waiting.length === MOST_WAITING) {
-    dropped += 1;
-    return;
-  }
-  waiting.push(printable(message));
+  if (waiting.length < MOST_WAITING) waiting.push(printable(message));
+  else dropped += 1;
   written ??= writeAll();
 }
 
