@@ -48,10 +48,11 @@ export class RenewalChecker {
     if (held.ttlMs < SHORTEST_TTL_MS) return false;
     const latestMs = this.environment.nowMs - ENOUGH_MS;
     // After a restart or a reset, the client connects again.
-    const able = [...this.#recordOf(held).sinceMs].filter(
-      ([{ server }, sinceMs]) =>
-        Math.max(sinceMs, server.startedMs, this.network.link(process, server).resetMs) <= latestMs,
-    );
+    const able = masters.voters.filter((voter) => {
+      const { server } = voter;
+      const sinceMs = this.#recordOf(held).sinceMs.get(voter) ?? Infinity;
+      return Math.max(sinceMs, server.startedMs, this.network.link(process, server).resetMs) <= latestMs;
+    });
     // A clock that was set forward ends a lease early.
     return able.length >= masters.quorum && !process.machine.wasClockSet;
   }

@@ -217,6 +217,19 @@ export const REGRESSIONS: Readonly<Record<string, Schedule>> = {
       { afterMs: 0, kind: 'set-clock', client: 0, ms: -3_600_000 },
     ],
   },
+  'the checker counted the former node of a slot among those that could extend a lease': {
+    seed: 0,
+    masters: 3,
+    clients: 1,
+    latencyMs: 0.2,
+    cluster: { nodeTimeoutMs: 2000, needsAllSlots: true, votes: [0, 1, 2], hasSpareNode: true },
+    steps: [
+      { afterMs: 0, kind: 'acquire', client: 0, keys: ['a'], ttlMs: 1100, timeoutMs: 0, ...renewed() },
+      { afterMs: 1500, kind: 'fail-over', master: 0, ms: 20 },
+      { afterMs: 299, kind: 'hang', master: 0, ms: 9000 },
+      { afterMs: 0, kind: 'restart', master: 1, ms: 1, data: 'kept' },
+    ],
+  },
 };
 
 function plain(heldMs: number | null) {
