@@ -230,7 +230,25 @@ export const REGRESSIONS: Readonly<Record<string, Schedule>> = {
       { afterMs: 0, kind: 'restart', master: 1, ms: 1, data: 'kept' },
     ],
   },
+  'a reader behind a writer slept through the end of the lock, and a later writer went first': {
+    seed: 0,
+    masters: 1,
+    clients: 3,
+    latencyMs: 0.2,
+    hasQueues: true,
+    steps: [
+      { afterMs: 0, kind: 'acquire', client: 0, ...wanted('reader'), ...renewed() },
+      { afterMs: 0, kind: 'acquire', client: 0, ...wanted('exclusive'), ...plain(1) },
+      { afterMs: 2500, kind: 'acquire', client: 1, ...wanted('reader'), ...plain(null) },
+      { afterMs: 10_000, kind: 'acquire', client: 1, ...wanted('exclusive'), ...plain(1) },
+      { afterMs: 0, kind: 'crash', client: 0 },
+    ],
+  },
 };
+
+function wanted(lockKind: 'reader' | 'exclusive') {
+  return { keys: ['a'], ttlMs: 400, timeoutMs: 25_000, lockKind };
+}
 
 function plain(heldMs: number | null) {
   return { isRenewed: false, isFenced: false, heldMs };
