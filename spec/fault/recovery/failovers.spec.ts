@@ -60,6 +60,9 @@ describe('After a failover', function () {
   }
 
   const ask = async (...args: readonly (string | number)[]): Promise<unknown> => sentinel?.command(...args);
+  /** The Sentinel refuses it while the last answers of the replicas are too old. */
+  const failOver = (name: string): Promise<void> =>
+    until(async () => (await ask('SENTINEL', 'FAILOVER', name)) === 'OK', 'the Sentinel has begun a failover');
   /** From now on, the Sentinel notices soon where the master of the first group is gone. */
   const beAlert = (): Promise<unknown> => ask('SENTINEL', 'SET', NAMES[0], 'down-after-milliseconds', 500);
   const replicationOf = async (server: RedisServer): Promise<string> =>
@@ -109,7 +112,7 @@ describe('After a failover', function () {
     // The last one leads back to the first server.
     for (const group of [0, 1, 2, 0]) {
       const before = loads.map(({ served }) => served);
-      await ask('SENTINEL', 'FAILOVER', NAMES[group] ?? '');
+      await failOver(NAMES[group] ?? '');
       await until(() => all.every((lock) => masterOf(lock, group).state !== 'ready'), 'the successor is found');
       await until(() => areReady(all), 'all masters are ready again');
       expect(lease.isValid()).to.equal(true);
@@ -147,19 +150,25 @@ describe('After a failover', function () {
       RedisServer,
       RedisServer,
     ];
-    // The smaller one is preferred.
-    await second.command('CONFIG', 'SET', 'replica-priority', 10);
-    await third.command('CONFIG', 'SET', 'replica-priority', 20);
-    await until(async () => {
-      const known = String(await ask('SENTINEL', 'REPLICAS', NAMES[0]));
-      return ['slave-priority,10', 'slave-priority,20'].every((priority) => known.includes(priority));
-    }, 'the Sentinel knows whom it prefers');
+    // A preference is not enough: on a busy machine, the Sentinel passes a replica whose last answer is too old.
+    const allow = async (server: RedisServer): Promise<void> => {
+      for (const one of [first, second, third])
+        await one.command('CONFIG', 'SET', 'replica-priority', +(one === server));
+      await until(async () => {
+        const known = (await ask('SENTINEL', 'REPLICAS', NAMES[0])) as readonly unknown[];
+        const isRight = (text: string): boolean =>
+          text.includes(`,slave-priority,${+text.includes(`,port,${server.port},`)},`);
+        return known.length === 2 && known.map(String).every(isRight);
+      }, 'the Sentinel knows whom it may promote');
+    };
+    await allow(second);
     const lock = await open(LONG_GUARD_MS);
     await until(() => areReady([lock]), 'all masters are ready');
-    await ask('SENTINEL', 'FAILOVER', NAMES[0]);
+    await failOver(NAMES[0]);
     await until(() => masterOf(lock, 0).state !== 'ready', 'the second server is found');
     await until(() => areReady([lock]), 'all masters are ready again');
 
+    await allow(third);
     await beAlert();
     await second.pause();
     await until(
