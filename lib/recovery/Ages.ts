@@ -38,10 +38,8 @@ export function now(): Moment {
 }
 
 /**
- * How much time has passed since a moment, at the least, in ms; null where another machine has noted it.
- *
- * A wall clock may be set, and a copy of a virtual machine may have another monotonic clock. So the smaller difference
- * counts, and no clock decides alone.
+ * How much time has passed since a moment, at the least, in ms; null where another machine has noted it. A wall clock may be set,
+ * and a copy of a virtual machine may have another monotonic clock. So the smaller difference counts, and no clock decides alone.
  */
 export function passedSince({ machine, uptimeMs, wallMs }: Moment): number | null {
   const present = now();

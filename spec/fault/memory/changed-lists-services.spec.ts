@@ -3,9 +3,9 @@ import type { RedisLock } from '../../../lib';
 import { unusedMs } from '../../../lib/recovery/MasterList';
 import { useLocks } from '../../integration/lock/locks';
 import type { RedisServer } from '../../support/RedisServer';
-import { memoryOf } from '../../support/marks';
+import { memoryOf, rewrite } from '../../support/marks';
 import { until } from '../../support/until';
-import { attempt, openSettled, pickFrom, serverAt, statesOf, useServers } from './setup';
+import { attempt, cut, keepWithout, openSettled, pickFrom, serverAt, statesOf, useRoads, useServers } from './setup';
 
 const GUARD_MS = 2_000;
 
@@ -14,6 +14,7 @@ describe('Two services that share masters', function () {
 
   const locks = useLocks();
   const servers = useServers(5);
+  const roads = useRoads(servers);
   const masters = pickFrom(servers);
   const open = (list: readonly RedisServer[]): Promise<RedisLock> =>
     openSettled(locks, list, { restart_guard: GUARD_MS });
@@ -52,5 +53,25 @@ describe('Two services that share masters', function () {
     for (const lock of all) expect(await attempt(lock, `key ${Math.random()}`)).to.equal(true);
 
     expect(await attempt(all[1], 'job')).to.not.equal(true);
+  });
+
+  it('do not take a master that only the other one has taught for one that has their locks', async () => {
+    const [three, four] = [roads.slice(0, 3), roads.slice(0, 4)];
+    const reports = await openSettled(locks, four);
+    await reports.close(null);
+    await keepWithout(await openSettled(locks, three), masters(1), 'job');
+    // As if the first service had not reached the second master for a guard.
+    await rewrite(serverAt(servers, 1), ({ lists, ...memory }) => {
+      return { ...memory, lists: Object.fromEntries(Object.entries(lists).filter(([, { size }]) => size === 4)) };
+    });
+    cut(roads.slice(2, 3));
+    await serverAt(servers, 0).restartEmpty();
+    await reports.open(null);
+    await until(() => statesOf(reports)[0] === 'ready', 'the first master has the locks of the second and the fourth');
+    await reports.close(null);
+    await roads[2]?.accept();
+
+    const orders = await openSettled(locks, three);
+    expect(await attempt(orders, 'job')).to.equal(false);
   });
 });

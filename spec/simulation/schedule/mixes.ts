@@ -193,12 +193,52 @@ function scheduleOf(
   });
 }
 
+/** Services that go on beside the main list, with keys of their own. Some of their lists are related to it. */
+const NEIGHBOURS = inBothSpellings(
+  ['0 5 6', '0 1 5', '0 1 2 5', '0 1 5 6', '1 2 5 6', '0 1 5 6 7'].map((list) => {
+    return { ...PLAIN, keyPrefix: `${list}:`, masters: list.split(' ').map(Number) };
+  }),
+);
+
+/**
+ * A lock is on two of three masters, and one master loses its data. Another service notices that as well, and may be the only
+ * one that can teach it. Then a new process asks for the lock. Each process may miss a master.
+ */
+const neighbours: fc.Arbitrary<Schedule> = fc
+  .record({
+    seed: fc.integer(),
+    others: fc.array(fc.constantFrom(...NEIGHBOURS), { minLength: 2, maxLength: 2 }),
+    spelling: fc.constantFrom(...SPELLINGS),
+    settledMs: fc.constantFrom(3000, 55_000, 55_000),
+    // The master that the holder misses, the one that restarts, and the one that the new process misses.
+    roles: fc.constantFrom([1, 0, 2], [1, 0, 2], [0, 1, 2], [2, 0, 1], [1, 2, 0], [0, 0, 2]),
+    neighbour: fc.nat({ max: 2 }),
+    cutAfterMs: fc.constantFrom(0, 500, 500),
+    meanwhile: fc.array(visit, { maxLength: 1 }),
+  })
+  .map(({ seed, others, spelling, settledMs, roles: [holder, lost, last], neighbour, cutAfterMs, meanwhile }) => {
+    const steps = [
+      { kind: 'cut', client: 0, master: holder, ms: 3000, afterMs: settledMs },
+      { ...acquireBy(0, false), afterMs: 1000 },
+      { kind: 'restart', master: lost, ms: 1, data: 'lost', afterMs: 6000 },
+      ...[0, 1, 2].map((master) => ({ kind: 'cut', client: 0, master, ms: 25_000, afterMs: master ? 0 : cutAfterMs })),
+      { kind: 'cut', client: 1, master: neighbour, ms: 5000 },
+      ...meanwhile.flat().map((one) => ({ ...one, client: 1, afterMs: 2500 })),
+      { kind: 'start', client: 1, application: 3, afterMs: 5000 },
+      { kind: 'cut', client: 1, master: last, ms: 9000 },
+      { ...acquireBy(1, false), afterMs: 3000 },
+    ].map((one) => ({ afterMs: 0, ...one }) as Step);
+    const applications = [...SPELLINGS.slice(0, 1), ...others, spelling];
+    return { seed, masters: 3, clients: 2, applications, latencyMs: 0.2, steps };
+  });
+
 export const SHARED = {
   prefixes: visits(losses, PREFIXES),
   spellings: visits(losses, SPELLINGS),
   'prefixes and spellings': visits(losses, inBothSpellings(PREFIXES)),
   logins: visits(losses, inBothSpellings(LOGINS)),
   'other lists': visits(losses, [...SPELLINGS, ...OTHER_LISTS]),
+  neighbours,
   versions: visits(losses, VERSIONS),
   'versions and changes': visits(changes([45_000]), VERSIONS),
   'related lists': visits(shortCut, RELATED_LISTS),

@@ -6,6 +6,9 @@ const BILLING: Application = { ...PLAIN, keyPrefix: 'billing:' };
 /** A list in which the last of three masters is replaced. */
 const NEXT: Application = { ...PLAIN, masters: [0, 1, 5] };
 
+/** Another service, which has two of the three masters among its five, by other names. */
+const WIDE: Application = { ...BILLING, spelling: 'n', masters: [0, 1, 5, 6, 7] };
+
 /** Schedules in which applications share masters, and get a lock that another one holds, or wait without need. */
 export const SHARED_MASTERS: Readonly<Record<string, Schedule>> = {
   'another prefix notices a loss first, and a new spelling takes the master for one that remembers': schedule({
@@ -103,6 +106,22 @@ export const SHARED_MASTERS: Readonly<Record<string, Schedule>> = {
       later(300, acquire(1)),
     ],
   }),
+  'another service teaches a master, and seems to be related while a master of this list is out of reach': schedule({
+    applications: [PLAIN, WIDE],
+    steps: taughtByOthers([0]),
+  }),
+  'another service teaches a master, and a third list makes it related': schedule({
+    applications: [PLAIN, { ...BILLING, masters: [0, 5, 6] }, { ...BILLING, masters: [1, 2, 5, 6] }],
+    steps: taughtByOthers([0], { afterMs: 4000, kind: 'start', client: 1, application: 2 }),
+  }),
+  'a related list teaches a master, and does not reach the one that knows this list': schedule({
+    applications: [PLAIN, { ...BILLING, masters: [0, 1, 5, 6] }],
+    steps: taughtByOthers([0], { afterMs: 0, kind: 'cut', client: 1, master: 1, ms: 5000 }),
+  }),
+  'another service teaches two masters, and a new process that reaches no more takes its list for a new one': schedule({
+    applications: [PLAIN, WIDE],
+    steps: taughtByOthers([0, 1]),
+  }),
   'a process with the former list sleeps for longer than the guard, and a master still counts its votes': schedule({
     applications: [PLAIN, PLAIN, NEXT],
     steps: [
@@ -187,6 +206,24 @@ function acquire(client: number): Step & { readonly kind: 'acquire' } {
 /** A client acquires the lock, and leaves it on the masters for longer than the rest of the schedule takes. */
 function keep(client: number): readonly Step[] {
   return [acquire(client), { afterMs: 100, kind: 'release-later', nth: 0, ms: 38_000 }];
+}
+
+/**
+ * A lock is on the first and the last master. Some lose their data, and the holder is cut off before it can teach them. The
+ * second client does so for its own list. Then it gets the list of the holder, and asks the first two masters for the lock.
+ */
+function taughtByOthers(losing: readonly number[], ...meanwhile: readonly Step[]): readonly Step[] {
+  return [
+    { afterMs: 55_000, kind: 'cut', client: 0, master: 1, ms: 3000 },
+    later(1000, acquire(0)),
+    { afterMs: 5500, kind: 'end-faults', master: 0 },
+    ...losing.map((master): Step => ({ afterMs: 500, kind: 'restart', master, ms: 1, data: 'lost' })),
+    ...cutAll(500, 0).map((cut) => ({ ...cut, ms: 25_000 })),
+    ...meanwhile,
+    { afterMs: 5000, kind: 'start', client: 1, application: 0 },
+    { afterMs: 0, kind: 'cut', client: 1, master: 2, ms: 9000 },
+    later(7000, acquire(1)),
+  ];
 }
 
 /** Lets a master refuse the key for a moment, so that a lock is on the others alone. */

@@ -22,19 +22,14 @@ const byTime = (kind: SlowWay): Way => ({ kind });
 describe('A master comes to remember for a list', () => {
   const inAnother = (name: string, masters: string, more: Parameters<typeof witness>[1] = {}): Witness =>
     witness(name, { lists: { [OTHER]: masters }, ...more });
+  const old = (name: string): Witness => inAnother(name, `${name}XY`, { isOld: true });
   const naming = (name: string): Witness => witness(name, { lists: { [OWN]: 'ABC' }, firstUsers: ['A', name] });
 
   const WAYS: readonly (readonly [string, Way, MasterList, Witness, readonly Witness[]])[] = [
     ['at once, when all are new', atOnce('A', 'B', 'C'), ABC, blank('A'), [blank('B'), blank('C')]],
     ['at once, when a majority is new, and the third is away', atOnce('A', 'B'), ABC, blank('A'), [blank('B')]],
     ['at once, when another one names it as new', atOnce('A', 'B'), ABC, blank('A'), [naming('B'), lost('C')]],
-    [
-      'at once, when it is older than all locks',
-      atOnce(),
-      ABC,
-      witness('A', { isOld: true, lists: { [OWN]: 'ABC' } }),
-      [],
-    ],
+    ['at once, when most are older than all locks', atOnce('A', 'B'), ABC, old('A'), [old('B'), lost('C')]],
     ['by copies, when it is new alone', BY_COPIES, ABC, blank('A'), []],
     ['by copies, when the others know the list', BY_COPIES, ABC, blank('A'), [sound('B'), sound('C')]],
     ['by copies, after a loss', BY_COPIES, ABC, lost('A'), [sound('B'), sound('C')]],
@@ -60,6 +55,21 @@ describe('A master comes to remember for a list', () => {
       ABC,
       inAnother('A', 'ABDEF'),
       [inAnother('B', 'ABDEF'), blank('C')],
+    ],
+    ['by copies, when too few could begin to teach the rest', BY_COPIES, ABC, inAnother('A', 'ABD'), [lost('B')]],
+    [
+      'by copies, when it knows a related list, and this one is in use',
+      BY_COPIES,
+      ABC,
+      inAnother('A', 'ABCD'),
+      [inAnother('B', 'ABCD'), sound('C')],
+    ],
+    [
+      'by copies, when most know only a list with two other masters, which could teach them alone',
+      BY_COPIES,
+      ABC,
+      inAnother('A', 'ABDE'),
+      [inAnother('B', 'ABDE')],
     ],
     [
       'by time, when it was not in that one',
