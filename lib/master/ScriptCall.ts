@@ -21,10 +21,11 @@ function messageOf(name: string, body: string, numKeys: number, args: readonly A
   // It has a token, which is to stay in memory no longer than necessary.
   if (last === null) queueMicrotask(() => (last = null));
   const count = String(numKeys);
-  let text = ascii(name) + (name === 'eval' ? bulk(body) : ascii(body)) + ascii(count);
-  for (const arg of args) text += typeof arg === 'number' ? ascii(String(arg)) : bulk(arg);
+  const words = [ascii(name), name === 'eval' ? bulk(body) : ascii(body), ascii(count)];
+  for (const arg of args) words.push(typeof arg === 'number' ? ascii(String(arg)) : bulk(arg));
   const shown = [body, count, ...args.slice(0, numKeys).map(String), '?'];
-  return (last = { body, args, numKeys, text, shown });
+  // `+` would leave it in pieces, and each master's write would collect them anew.
+  return (last = { body, args, numKeys, text: words.join(''), shown });
 }
 
 /**

@@ -50,10 +50,11 @@ local function isToken(value)
 end
 `;
 
-/** The clock of the master that runs a script, in ms. */
+/** The clock of the master that runs a script, in ms. It is read once: a script is one step. */
 export const CLOCK_MS = `
+local time
 local function clockMs()
-  local time = redis.call('time')
+  time = time or redis.call('time')
   return time[1] * 1000 + math.floor(time[2] / 1000)
 end
 `;

@@ -268,7 +268,7 @@ local function takeOut(key)
   if found == 'gone' then return false end
   if not others then
     deleteTokens(key)
-  else
+  elseif not pcall(writeTokens, key, others) then
     -- A full master refuses SET where nothing was written before, and accepts this. A login may have no right to it.
     redis.pcall('pexpire', key, math.max(1, redis.call('pttl', key)))
     writeTokens(key, others)

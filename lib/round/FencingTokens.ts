@@ -80,7 +80,7 @@ export class FencingTokens {
     if (proposal.accepted < this.quorum) return false;
     const saying = (...kinds: readonly string[]): readonly Master[] =>
       this.masters.filter((_, index) => kinds.includes(proposal.answerOf(index)?.kind ?? ''));
-    return this.rounds.meetsOthers(saying('accepted'), saying('accepted', 'refused'));
+    return this.rounds.meetsOthers(() => [saying('accepted'), saying('accepted', 'refused')]);
   }
 
   /** Resolves as soon as a quorum has it. */

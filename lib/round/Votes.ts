@@ -134,8 +134,9 @@ export class Votes {
   }
 }
 
-/** The masters that have granted the lock, and all that have voted. */
-export const votersIn = (masters: readonly Master[], answers: readonly Answer[]): [Master[], Master[]] => [
+export type Voters = readonly [granting: readonly Master[], voting: readonly Master[]];
+
+export const votersIn = (masters: readonly Master[], answers: readonly Answer[]): Voters => [
   masters.filter((_, index) => answers[index]?.vote?.kind === 'granted'),
   masters.filter((_, index) => answers[index]?.vote?.kind !== 'none'),
 ];
