@@ -20,9 +20,8 @@ export function isOfRun({ run, promotedFrom }: Memory, server: Pick<ServerInfo, 
 }
 
 /**
- * The memory of a server that has begun another run, or has none.
+ * The memory of a server that has begun another run, or has none: then `former` is null.
  *
- * @param former null for none
  * @param isNew whether the master has no record at all
  * @param remembers whether the operator says that a restart loses nothing
  */

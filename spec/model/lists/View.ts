@@ -106,6 +106,7 @@ export class View {
       isSuccessor: memory.began === 'successor' && !this.leftOut.includes('successors wait'),
       isBlank,
       usedMs: new Map(this.lists.filter((_, at) => (settled & (1 << at)) !== 0).map(({ id }) => [id, LONG_MS])),
+      quietMs: new Map(used.map(([id]) => [id, 0])),
     };
   }
 }

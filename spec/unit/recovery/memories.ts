@@ -54,6 +54,7 @@ export function witness(
     isSuccessor: false,
     isBlank: false,
     usedMs: new Map(),
+    quietMs: new Map(Object.keys(lists).map((id) => [id, 0])),
     ...more,
     memory: memory({ life: name, lists: Object.fromEntries(known), ...more.memory }),
   };

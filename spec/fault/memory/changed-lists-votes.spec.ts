@@ -1,0 +1,73 @@
+import { expect } from 'chai';
+import type { RedisLock } from '../../../lib';
+import type { KnownList } from '../../../lib/protocol/record';
+import { addressesOf, loggedInto, UNHURRIED, useLocks } from '../../integration/lock/locks';
+import { markedAs, rewrite } from '../../support/marks';
+import { until } from '../../support/until';
+import { age, cut, openSettled, serverAt, statesOf, useRoads, useServers } from './setup';
+
+/** No test waits for so long. `age` goes back further. */
+const GUARD_MS = 200_000;
+
+describe('While ABC and ABD are in use', function () {
+  this.timeout(300_000);
+
+  const locks = useLocks();
+  const servers = useServers(4);
+  const roads = useRoads(servers);
+  const options = { restart_guard: GUARD_MS };
+  const without = (absent: number) => roads.filter((_, index) => index !== absent);
+  const openABC = (): Promise<RedisLock> => openSettled(locks, without(3), options);
+  const openABD = (): Promise<RedisLock> => openSettled(locks, without(2), options);
+  const isReady = (lock: RedisLock): boolean => statesOf(lock).every((state) => state === 'ready');
+
+  beforeEach('use both lists', async () => {
+    for (const open of [openABC, openABD]) await (await open()).close(null);
+  });
+
+  it('a common master that restarts empty votes for both without a guard', async () => {
+    await age(servers, 'uses');
+    const both = [await openABC(), await openABD()];
+    await until(() => both.every(isReady), 'all masters are ready');
+    await serverAt(servers, 0).restartEmpty();
+    await until(() => !both.some(isReady), 'the loss is noticed');
+
+    await until(() => both.every(isReady), 'all masters are ready again');
+  });
+
+  it('D has no vote where ABC was given up before ABD was in use for a guard, and its locks may go on', async () => {
+    await age(servers, 'uses');
+    const earlier = (list: KnownList): KnownList => {
+      const { machine, uptimeMs, wallMs } = list.used;
+      return { ...list, used: { machine, uptimeMs: uptimeMs - GUARD_MS / 2, wallMs: wallMs - GUARD_MS / 2 } };
+    };
+    for (const server of servers) {
+      await rewrite(server, ({ lists, ...memory }) => {
+        return { ...memory, lists: Object.fromEntries(Object.entries(lists).map(([id, one]) => [id, earlier(one)])) };
+      });
+    }
+    const lock = await openABD();
+
+    expect(statesOf(lock)).to.deep.equal(['ready', 'ready', 'quarantined']);
+    const [, leftMs] = /votes within (\d+) ms/.exec(lock.getStatus().masters[2]?.lastError ?? '') ?? [];
+    expect(Number(leftMs)).to.be.within(1, GUARD_MS / 2 + 10_000);
+  });
+
+  it('an old D does not get its vote from a process that reaches no other master', async () => {
+    await rewrite(serverAt(servers, 3), (memory) => {
+      return { ...memory, began: 'lost', lasted: { ...memory.lasted, ms: GUARD_MS } };
+    });
+    cut(roads.slice(0, 2));
+    const warnings: string[] = [];
+    const config = { connections: addressesOf(without(2)), options: { ...UNHURRIED, ...options } };
+    const lock = locks.create(config, loggedInto(warnings));
+    const opened = lock.open(null);
+    const isHeldBack = (): boolean => warnings.some((message) => message.includes(': unadmitted ('));
+    await until(async () => isHeldBack() || (await markedAs(serverAt(servers, 3))) === 'sound', 'D is decided');
+    await Promise.all(roads.slice(0, 2).map((road) => road.accept()));
+    await opened;
+    await until(() => statesOf(lock).every((state) => ['ready', 'quarantined'].includes(state)), 'all have settled');
+
+    expect(statesOf(lock)).to.deep.equal(['ready', 'ready', 'quarantined']);
+  });
+});
