@@ -66,7 +66,7 @@ export class OrphanedLocks {
    *   its connection ends on the server's side
    */
   add(orphan: OrphanedLock, ttlMs: number, hasRun: boolean): void {
-    const { token, keys } = orphan;
+    const { token, keys, isReleased, isReleasedEverywhere } = orphan;
     const bytes = [token, ...keys].reduce((sum, text) => sum + Buffer.byteLength(text), ENTRY_BYTES);
     // While the master is unavailable, nobody asks for those that are due.
     if (this.#bytes + bytes > Math.min(this.#sweepAtBytes, this.mostBytes)) this.#sweep();
@@ -74,9 +74,9 @@ export class OrphanedLocks {
     if (known === undefined && this.#bytes + bytes > this.mostBytes) return;
     const endsMs = Math.max(known?.endsMs ?? 0, hasRun ? performance.now() + ttlMs : Infinity);
     this.#remove(known);
-    const longestMs = Math.max(known?.ttlMs ?? 0, ttlMs);
     const isCopy = orphan.isCopy === true && known?.isCopy !== false;
-    this.#entries.set(token, { ...orphan, isCopy, ttlMs: longestMs, endsMs, bytes });
+    ttlMs = Math.max(known?.ttlMs ?? 0, ttlMs);
+    this.#entries.set(token, { token, keys, isReleased, isReleasedEverywhere, isCopy, ttlMs, endsMs, bytes });
     this.#bytes += bytes;
   }
 
