@@ -7,8 +7,9 @@ import { type Lasted, type Memory, type Moment, UNMEASURED } from '../protocol/r
  * monotonic clock. The master's record adds what others have measured before. No clock of a master counts.
  */
 export class Ages {
-  /** By the name of the thing: for how long it had lasted at a moment of this process. */
-  readonly #seen = new Map<string, { readonly ms: number; readonly atMs: number }>();
+  /** By the name of the thing: for how long it had lasted at a moment of this process, and when it was last missing. */
+  readonly #seen = new Map<string, { readonly ms: number; readonly atMs: number; readonly missedMs: number }>();
+  #readMs = -Infinity;
 
   /** Call this as soon as the reply is there. What was noted of a list or in a claim has itself as its name. */
   see({ life, lasted, lists }: Memory, claim: string): void {
@@ -21,8 +22,16 @@ export class Ages {
     const atMs = performance.now();
     for (const name of this.#seen.keys()) if (!things.has(name)) this.#seen.delete(name);
     for (const [name, lasted] of things) {
-      this.#seen.set(name, { ms: Math.max(this.ms(name), lasted.ms + (passedSince(lasted) ?? 0)), atMs });
+      const ms = Math.max(this.ms(name), lasted.ms + (passedSince(lasted) ?? 0));
+      this.#seen.set(name, { ms, atMs, missedMs: this.#seen.get(name)?.missedMs ?? this.#readMs });
     }
+    this.#readMs = atMs;
+  }
+
+  /** How long ago a moment was at the most, in ms. One of another machine may be of any age, unless this process saw it come. */
+  mostMs(moment: Moment): number {
+    if (passedSince(moment) !== null) return this.ms(moment);
+    return performance.now() - (this.#seen.get(JSON.stringify(moment))?.missedMs ?? -Infinity);
   }
 
   /** In ms; 0 for what this process has not seen. */

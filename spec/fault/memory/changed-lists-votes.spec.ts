@@ -35,23 +35,29 @@ describe('While ABC and ABD are in use', function () {
     await until(() => both.every(isReady), 'all masters are ready again');
   });
 
-  it('D has no vote where ABC was given up before ABD was in use for a guard, and its locks may go on', async () => {
-    await age(servers, 'uses');
-    const earlier = (list: KnownList): KnownList => {
-      const { machine, uptimeMs, wallMs } = list.used;
-      return { ...list, used: { machine, uptimeMs: uptimeMs - GUARD_MS / 2, wallMs: wallMs - GUARD_MS / 2 } };
-    };
-    for (const server of servers) {
-      await rewrite(server, ({ lists, ...memory }) => {
-        return { ...memory, lists: Object.fromEntries(Object.entries(lists).map(([id, one]) => [id, earlier(one)])) };
-      });
-    }
-    const lock = await openABD();
+  for (const [where, change] of [
+    ['this', {}],
+    ['another', { machine: 'another' }],
+  ] as const) {
+    it(`D has no vote where ABC was given up on ${where} machine before ABD was in use for a guard`, async () => {
+      await age(servers, 'uses');
+      const earlier = (list: KnownList): KnownList => {
+        const [uptimeMs, wallMs] = [list.used.uptimeMs - GUARD_MS / 2, list.used.wallMs - GUARD_MS / 2];
+        return { ...list, used: { ...list.used, uptimeMs, wallMs, ...change } };
+      };
+      for (const server of servers) {
+        await rewrite(server, ({ lists, ...memory }) => {
+          return { ...memory, lists: Object.fromEntries(Object.entries(lists).map(([id, one]) => [id, earlier(one)])) };
+        });
+      }
+      const lock = await openABD();
 
-    expect(statesOf(lock)).to.deep.equal(['ready', 'ready', 'quarantined']);
-    const [, leftMs] = /votes within (\d+) ms/.exec(lock.getStatus().masters[2]?.lastError ?? '') ?? [];
-    expect(Number(leftMs)).to.be.within(1, GUARD_MS / 2 + 10_000);
-  });
+      expect(statesOf(lock)).to.deep.equal(['ready', 'ready', 'quarantined']);
+      // It is the rest of two guards, each with 10 s for late signs, after 300 s of use.
+      const [, leftMs] = /votes within (\d+) ms/.exec(lock.getStatus().masters[2]?.lastError ?? '') ?? [];
+      expect(Number(leftMs)).to.be.within(1, 120_000);
+    });
+  }
 
   it('an old D does not get its vote from a process that reaches no other master', async () => {
     await rewrite(serverAt(servers, 3), (memory) => {
@@ -62,7 +68,7 @@ describe('While ABC and ABD are in use', function () {
     const config = { connections: addressesOf(without(2)), options: { ...UNHURRIED, ...options } };
     const lock = locks.create(config, loggedInto(warnings));
     const opened = lock.open(null);
-    const isHeldBack = (): boolean => warnings.some((message) => message.includes(': unadmitted ('));
+    const isHeldBack = (): boolean => warnings.some((message) => message.includes('too few masters can tell'));
     await until(async () => isHeldBack() || (await markedAs(serverAt(servers, 3))) === 'sound', 'D is decided');
     await Promise.all(roads.slice(0, 2).map((road) => road.accept()));
     await opened;

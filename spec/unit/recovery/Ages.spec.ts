@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
-import type { Lasted } from '../../../lib/protocol/record';
+import type { Lasted, Moment } from '../../../lib/protocol/record';
 import { Ages, now } from '../../../lib/recovery/Ages';
-import { memory } from './memories';
+import { knownList, memory } from './memories';
 
 describe('The age of something on a master', () => {
   let time: SinonFakeTimers;
@@ -43,6 +43,21 @@ describe('The age of something on a master', () => {
     see(ages, written);
 
     expect(ages.ms('life')).to.equal(700);
+  });
+
+  it('has an upper bound where it is of this machine, or where this process saw it come', () => {
+    const ages = new Ages();
+    const sign = (machine: string): Moment => {
+      const used = { ...now(), machine };
+      time.tick(100);
+      ages.see(memory({ lists: { list: knownList({ used }) } }), '');
+      time.tick(50);
+      return used;
+    };
+
+    expect(ages.mostMs(sign('another'))).to.equal(Infinity);
+    expect(ages.mostMs(sign('another'))).to.equal(200);
+    expect(ages.mostMs(sign(now().machine))).to.equal(150);
   });
 
   it('does not go back when an older record is read', () => {
