@@ -28,10 +28,13 @@ export class Ages {
     this.#readMs = atMs;
   }
 
-  /** How long ago a moment was at the most, in ms. One of another machine may be of any age, unless this process saw it come. */
+  /**
+   * How long ago a moment was at the most, in ms. For one of another machine, only the wall clocks tell that, unless this process
+   * saw it come. So this may prolong a wait, and must not end one.
+   */
   mostMs(moment: Moment): number {
-    if (passedSince(moment) !== null) return this.ms(moment);
-    return performance.now() - (this.#seen.get(JSON.stringify(moment))?.missedMs ?? -Infinity);
+    const missedMs = performance.now() - (this.#seen.get(JSON.stringify(moment))?.missedMs ?? -Infinity);
+    return Math.max(this.ms(moment), passedSince(moment) ?? Math.min(missedMs, Date.now() - moment.wallMs));
   }
 
   /** In ms; 0 for what this process has not seen. */

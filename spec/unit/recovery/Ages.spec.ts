@@ -45,19 +45,19 @@ describe('The age of something on a master', () => {
     expect(ages.ms('life')).to.equal(700);
   });
 
-  it('has an upper bound where it is of this machine, or where this process saw it come', () => {
+  it('is, for a sign of another machine, at most what the wall clocks say, or the time since it was missing', () => {
     const ages = new Ages();
-    const sign = (machine: string): Moment => {
-      const used = { ...now(), machine };
+    const sign = (behindMs: number): Moment => {
+      const used = { ...now(), machine: 'another', wallMs: Date.now() - behindMs };
       time.tick(100);
       ages.see(memory({ lists: { list: knownList({ used }) } }), '');
       time.tick(50);
       return used;
     };
 
-    expect(ages.mostMs(sign('another'))).to.equal(Infinity);
-    expect(ages.mostMs(sign('another'))).to.equal(200);
-    expect(ages.mostMs(sign(now().machine))).to.equal(150);
+    expect(ages.mostMs(sign(0))).to.equal(150);
+    expect(ages.mostMs(sign(60_000))).to.equal(200);
+    expect(ages.mostMs(sign(-60_000))).to.equal(50);
   });
 
   it('does not go back when an older record is read', () => {
