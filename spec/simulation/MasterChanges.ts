@@ -26,6 +26,8 @@ export class MasterChanges {
     const { mainList, clients, environment } = this.system;
     const next = this.#changed(mainList, step);
     if (next === null) return;
+    // It copies the locks of the others, also where it was in the list before.
+    for (const added of next) if (!mainList.includes(added)) this.system.servers.at(added).mayRecover = true;
     this.system.mainList = next;
     this.#waiting = new Set(clients.flatMap(({ application }, index) => (application.masters === null ? [index] : [])));
     let atMs = environment.nowMs;
