@@ -30,11 +30,11 @@ export class Ages {
 
   /**
    * How long ago a moment was at the most, in ms. For one of another machine, only the wall clocks tell that, unless this process
-   * saw it come. So this may prolong a wait, and must not end one.
+   * saw it come. Wrong clocks may make it too short, so a wait needs a least time by {@link ms}, too.
    */
   mostMs(moment: Moment): number {
-    const missedMs = performance.now() - (this.#seen.get(JSON.stringify(moment))?.missedMs ?? -Infinity);
-    return Math.max(this.ms(moment), passedSince(moment) ?? Math.min(missedMs, Date.now() - moment.wallMs));
+    const sinceMissedMs = performance.now() - (this.#seen.get(JSON.stringify(moment))?.missedMs ?? -Infinity);
+    return Math.max(this.ms(moment), passedSince(moment) ?? Math.min(sinceMissedMs, Date.now() - moment.wallMs));
   }
 
   /** In ms; 0 for what this process has not seen. */

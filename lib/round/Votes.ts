@@ -2,6 +2,7 @@ import type { Master } from '../master/Master';
 import { MasterError } from '../master/MasterError';
 import type { Taken } from '../protocol/acquire';
 import type { Fenced } from '../protocol/writeNumber';
+import type { Voters } from '../recovery/Admission';
 
 /** The vote of one master in one round. */
 export type Vote =
@@ -133,8 +134,6 @@ export class Votes {
     });
   }
 }
-
-export type Voters = readonly [granting: readonly Master[], voting: readonly Master[]];
 
 export const votersIn = (masters: readonly Master[], answers: readonly Answer[]): Voters => [
   masters.filter((_, index) => answers[index]?.vote?.kind === 'granted'),
