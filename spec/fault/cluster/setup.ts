@@ -3,6 +3,7 @@ import type { RedisLock } from '../../../lib';
 import type { ClusterNode } from '../../support/cluster/ClusterNode';
 import { RedisCluster, type ClusterOptions } from '../../support/cluster/RedisCluster';
 import { until } from '../../support/until';
+import { isReady, statesOf } from '../memory/setup';
 
 /** The slots that have a vote. With three even primaries, each has one. */
 export const SLOTS = [5_399, 10_845, 16_305] as const;
@@ -32,9 +33,7 @@ export const by = (...nodes: readonly ClusterNode[]): { readonly cluster: string
 });
 
 /** The state of each vote. */
-export const statesOf = (lock: RedisLock): readonly string[] => lock.getStatus().masters.map(({ state }) => state);
-
-export const isReady = (lock: RedisLock): boolean => statesOf(lock).every((state) => state === 'ready');
+export { isReady, statesOf };
 
 export const areReady = (...locks: readonly RedisLock[]): Promise<void> =>
   until(() => locks.every(isReady), 'all votes are ready');

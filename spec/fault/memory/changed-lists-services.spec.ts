@@ -5,7 +5,18 @@ import { useLocks } from '../../integration/lock/locks';
 import type { RedisServer } from '../../support/RedisServer';
 import { memoryOf, rewrite } from '../../support/marks';
 import { until } from '../../support/until';
-import { attempt, cut, keepWithout, openSettled, pickFrom, serverAt, statesOf, useRoads, useServers } from './setup';
+import {
+  attempt,
+  cut,
+  isReady,
+  keepWithout,
+  openSettled,
+  pickFrom,
+  serverAt,
+  statesOf,
+  useRoads,
+  useServers,
+} from './setup';
 
 const GUARD_MS = 2_000;
 
@@ -18,8 +29,7 @@ describe('Two services that share masters', function () {
   const masters = pickFrom(servers);
   const open = (list: readonly RedisServer[]): Promise<RedisLock> =>
     openSettled(locks, list, { restart_guard: GUARD_MS });
-  const areReady = (all: readonly RedisLock[]): boolean =>
-    all.every((lock) => statesOf(lock).every((state) => state === 'ready'));
+  const areReady = (all: readonly RedisLock[]): boolean => all.every(isReady);
 
   /** Both are in use for longer than a guard. */
   const settle = async (...lists: readonly (readonly RedisServer[])[]): Promise<readonly RedisLock[]> => {

@@ -1,10 +1,9 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
-import type { KnownList } from '../../../lib/protocol/record';
 import { addressesOf, loggedInto, UNHURRIED, useLocks } from '../../integration/lock/locks';
 import { markedAs, rewrite } from '../../support/marks';
 import { until } from '../../support/until';
-import { age, cut, openSettled, serverAt, statesOf, useRoads, useServers } from './setup';
+import { age, attempt, cut, isReady, openSettled, serverAt, settled, statesOf, useRoads, useServers } from './setup';
 
 /** No test waits for so long. `age` goes back further. */
 const GUARD_MS = 200_000;
@@ -19,7 +18,6 @@ describe('While ABC and ABD are in use', function () {
   const without = (absent: number) => roads.filter((_, index) => index !== absent);
   const openABC = (): Promise<RedisLock> => openSettled(locks, without(3), options);
   const openABD = (): Promise<RedisLock> => openSettled(locks, without(2), options);
-  const isReady = (lock: RedisLock): boolean => statesOf(lock).every((state) => state === 'ready');
 
   beforeEach('use both lists', async () => {
     for (const open of [openABC, openABD]) await (await open()).close(null);
@@ -33,23 +31,16 @@ describe('While ABC and ABD are in use', function () {
     await until(() => !both.some(isReady), 'the loss is noticed');
 
     await until(() => both.every(isReady), 'all masters are ready again');
+    for (const [index, lock] of both.entries()) expect(await attempt(lock, `key ${index}`)).to.equal(true);
   });
 
-  for (const [where, change] of [
-    ['this', {}],
-    ['another', { machine: 'another' }],
+  for (const [where, machine] of [
+    ['this', ''],
+    ['another', 'another'],
   ] as const) {
     it(`D has no vote where ABC was given up on ${where} machine before ABD was in use for a guard`, async () => {
       await age(servers, 'uses');
-      const earlier = (list: KnownList): KnownList => {
-        const [uptimeMs, wallMs] = [list.used.uptimeMs - GUARD_MS / 2, list.used.wallMs - GUARD_MS / 2];
-        return { ...list, used: { ...list.used, uptimeMs, wallMs, ...change } };
-      };
-      for (const server of servers) {
-        await rewrite(server, ({ lists, ...memory }) => {
-          return { ...memory, lists: Object.fromEntries(Object.entries(lists).map(([id, one]) => [id, earlier(one)])) };
-        });
-      }
+      await age(servers, 'used', { byMs: GUARD_MS / 2, machine });
       const lock = await openABD();
 
       expect(statesOf(lock)).to.deep.equal(['ready', 'ready', 'quarantined']);
@@ -72,7 +63,7 @@ describe('While ABC and ABD are in use', function () {
     await until(async () => isHeldBack() || (await markedAs(serverAt(servers, 3))) === 'sound', 'D is decided');
     await Promise.all(roads.slice(0, 2).map((road) => road.accept()));
     await opened;
-    await until(() => statesOf(lock).every((state) => ['ready', 'quarantined'].includes(state)), 'all have settled');
+    await settled(lock);
 
     expect(statesOf(lock)).to.deep.equal(['ready', 'ready', 'quarantined']);
   });

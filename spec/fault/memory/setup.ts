@@ -53,6 +53,12 @@ export const pickFrom =
 
 export const statesOf = (lock: RedisLock): readonly string[] => lock.getStatus().masters.map(({ state }) => state);
 
+export const isReady = (lock: RedisLock): boolean => statesOf(lock).every((state) => state === 'ready');
+
+/** Waits until it is known whether each master votes. */
+export const settled = (lock: RedisLock): Promise<void> =>
+  until(() => statesOf(lock).every((state) => state === 'ready' || state === 'quarantined'), 'all have settled');
+
 /** A lock over these masters, or proxies, once it is known whether each of them votes. */
 export async function openSettled(
   locks: Locks,
@@ -60,7 +66,7 @@ export async function openSettled(
   options: object = {},
 ): Promise<RedisLock> {
   const lock = await locks.open({ connections: addressesOf(places), options: { ...UNHURRIED, ...options } });
-  await until(() => statesOf(lock).every((state) => state === 'ready' || state === 'quarantined'), 'all have settled');
+  await settled(lock);
   return lock;
 }
 
@@ -90,15 +96,26 @@ export async function keepWithout(lock: RedisLock, absent: readonly RedisServer[
 }
 
 /**
- * What was noted for any list is older from now on, by far more than the guard: its last sign, or the time for which it has been
- * in use. No process may be running.
+ * What was noted for any list is older from now on, by default by far more than the guard: its last sign, or the time for which
+ * it has been in use. No process may be running.
+ *
+ * @param machine where it was noted, if not on this one
  */
-export async function age(servers: readonly RedisServer[], what: 'used' | 'uses'): Promise<void> {
+export async function age(
+  servers: readonly RedisServer[],
+  what: 'used' | 'uses',
+  { byMs = 5 * LONG, machine = '' } = {},
+): Promise<void> {
   for (const server of servers) {
     await rewrite(server, ({ lists, ...memory }) => {
       const aged = Object.entries(lists).map(([id, list]): [string, KnownList] => {
-        const { machine, uptimeMs, wallMs } = list.used;
-        const earlier = { ms: 0, machine, uptimeMs: uptimeMs - 5 * LONG, wallMs: wallMs - 5 * LONG };
+        const { used } = list;
+        const earlier = {
+          ms: 0,
+          machine: machine || used.machine,
+          uptimeMs: used.uptimeMs - byMs,
+          wallMs: used.wallMs - byMs,
+        };
         return [id, { ...list, [what]: earlier }];
       });
       return { ...memory, lists: Object.fromEntries(aged) };

@@ -3,19 +3,21 @@ import type { Master } from '../../../lib/master/Master';
 import { readServerInfo } from '../../../lib/master/ServerInfo';
 import type { Memory } from '../../../lib/protocol/record';
 import { now } from '../../../lib/recovery/Ages';
+import type { Witness } from '../../../lib/recovery/MasterList';
 import { Records } from '../../../lib/recovery/Records';
 import { knownList, listOf, memory, OTHER, OWN } from './memories';
 
 describe('The record of a master', () => {
   /** What a process makes of it. */
-  const read = async (present: Memory): Promise<Memory> => {
+  const read = async (present: Memory): Promise<Witness> => {
     const master = { address: 'a:1' } as Master;
-    const reached = await new Records(listOf('A'), [master], false).read({
+    const records = new Records(listOf('A'), [master], false);
+    const reached = await records.read({
       ...{ master, server: readServerInfo('run_id:run\r\n', 1, null), sinceMs: 0 },
       ...{ ask: async () => ['2', JSON.stringify(present), null, null, null, null, null] },
       signal: new AbortController().signal,
     });
-    return reached.memory;
+    return records.witness(reached);
   };
   const earlier = (ms: number): ReturnType<typeof now> => {
     const { uptimeMs, wallMs, ...rest } = now();
@@ -27,6 +29,14 @@ describe('The record of a master', () => {
       [OWN]: knownList({ state: 'known', used: earlier(10_000) }),
       [OTHER]: knownList({ state: 'known', used: earlier(90_000) }),
     };
-    expect(Object.keys((await read(memory({ lists }))).lists)).to.deep.equal([OWN]);
+    expect(Object.keys((await read(memory({ lists }))).memory.lists)).to.deep.equal([OWN]);
+  });
+
+  it('says nothing of the last sign of a list whose entry may be a copy', async () => {
+    const used = earlier(1_000);
+    const lists = { [OWN]: knownList({ state: 'known', used }), [OTHER]: knownList({ state: 'former', used }) };
+    const { quietMs } = await read(memory({ lists }));
+
+    expect([OWN, OTHER].map((id) => Number.isFinite(quietMs.get(id)))).to.deep.equal([true, false]);
   });
 });
