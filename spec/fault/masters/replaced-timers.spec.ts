@@ -4,6 +4,7 @@ import { addressesOf, useLocks, useMasters } from '../../integration/lock/locks'
 import type { Master } from '../../support/Master';
 import { nextTurn, TIMERS, useReplacedTimers } from '../../support/replacedTimers';
 import { until } from '../../support/until';
+import { activeTimers } from '../../support/activeTimers';
 
 const LONG = 60_000;
 
@@ -48,9 +49,8 @@ describe('After a test has replaced the timers, and has given them back, a lock'
   });
 
   it('does not connect again where it was closed meanwhile', async () => {
-    const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
     await nextTurn();
-    const before = timers();
+    const before = activeTimers();
     const lock = await locks.open(configOf(1));
     await first().kill();
     await until(() => !lock.isReady(), 'the master is away');
@@ -58,7 +58,7 @@ describe('After a test has replaced the timers, and has given them back, a lock'
     const warn = stub(console, 'warn');
     await without(() => lock.close(null)).finally(() => warn.restore());
     await first().start();
-    await until(() => timers() <= before, 'it has fired');
+    await until(() => activeTimers() <= before, 'it has fired');
 
     expect(await first().command('INFO', 'clients')).to.match(/\bconnected_clients:1\b/);
   });

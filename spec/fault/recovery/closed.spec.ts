@@ -2,8 +2,7 @@ import { expect } from 'chai';
 import { addressesOf, UNHURRIED, useLocks, useMasters, useProxies } from '../../integration/lock/locks';
 import { lifeOf } from '../../support/marks';
 import { until } from '../../support/until';
-
-const activeTimers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
+import { activeTimers } from '../../support/activeTimers';
 
 async function turns(count: number): Promise<void> {
   for (let turn = 0; turn < count; turn += 1) await new Promise((resolve) => setImmediate(resolve));

@@ -5,6 +5,7 @@ import { awakeMs } from '../../support/AwakeClock';
 import type { Master } from '../../support/Master';
 import { until } from '../../support/until';
 import { addressesOf, standsOnAll, thrownBy, useLocks, useMasters } from './locks';
+import { activeTimers } from '../../support/activeTimers';
 
 const LONG = 60_000;
 /** How much longer a call may take than the timeout that it waits for. */
@@ -88,11 +89,11 @@ describe('The open of a lock', () => {
 
   it('leaves no timer and no connection after a failure, and can be called again', async () => {
     await Promise.all(masters.slice(1).map((master) => master.kill()));
-    const before = timers();
+    const before = activeTimers();
     const lock = create({ connect_timeout: 100 });
     await thrownBy(lock.open('123'), ConnectionException, 'NO_QUORUM');
 
-    await until(() => timers() <= before, 'no timer is left', 50);
+    await until(() => activeTimers() <= before, 'no timer is left', 50);
     expect(lock.isOpen()).to.equal(false);
     await until(async () => (await clientsOf(masters[0])) === 0, 'the living master has no client');
     // The status shows what was wrong, until the next call.
@@ -135,7 +136,3 @@ describe('The open of a lock', () => {
     expect(lock.isOpen()).to.equal(true);
   });
 });
-
-function timers(): number {
-  return process.getActiveResourcesInfo().filter((type) => type === 'Timeout').length;
-}

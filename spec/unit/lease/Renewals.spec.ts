@@ -3,6 +3,7 @@ import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import type { Lease } from '../../../lib/lease/Lease';
 import { Renewals } from '../../../lib/lease/Renewals';
 import { MOST_ROUNDS } from '../../../lib/wait/RoundSemaphore';
+import { activeTimers } from '../../support/activeTimers';
 
 const TTL_MS = 3000;
 /** Leases that are due within this time are renewed together, so a renewal may be that much early. */
@@ -332,10 +333,9 @@ describe('Renewals', () => {
 
   it('do not keep the process alive', () => {
     clock.restore();
-    const timers = (): number => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
-    const before = timers();
+    const before = activeTimers();
     renew(new ScriptedLease());
 
-    expect(timers()).to.equal(before);
+    expect(activeTimers()).to.equal(before);
   });
 });

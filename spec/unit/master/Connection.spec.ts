@@ -5,6 +5,7 @@ import { expect } from 'chai';
 import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
 import { Connection } from '../../../lib/master/Connection';
 import type { MasterError } from '../../../lib/master/MasterError';
+import { endpointAt } from '../../support/endpointAt';
 
 describe('Connection', () => {
   it('fails when the connection is not ready in time', async () => {
@@ -13,14 +14,7 @@ describe('Connection', () => {
     await once(server, 'listening');
     const { port } = server.address() as AddressInfo;
     const endpoint: MasterEndpoint = {
-      name: 'a',
-      address: `127.0.0.1:${port}`,
-      target: { kind: 'tcp', host: '127.0.0.1', port },
-      db: 0,
-      username: null,
-      password: null,
-      sentinelLogin: null,
-      logInAnew: null,
+      ...endpointAt(port),
       tls: { secureContext: createSecureContext(), servername: null, rejectUnauthorized: true },
     };
     const fault = await new Promise<MasterError>((resolve) => {

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { settlesWithin, SharedTimer, Timer, timerChanges } from '../../../lib/master/timers';
+import { activeTimers } from '../../support/activeTimers';
 
 const nothing = (): void => {};
 const LONG = 60_000;
@@ -17,16 +18,14 @@ describe('A timer of the library', () => {
     while (clocks.length > 0) giveBack();
   });
 
-  const running = (): number => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
-
   it('can be cleared after a test has replaced the timers', () => {
-    const before = running();
+    const before = activeTimers();
     const timer = new Timer(nothing, LONG);
-    expect(running()).to.equal(before + 1);
+    expect(activeTimers()).to.equal(before + 1);
     replace();
     timer.clear();
 
-    expect(running()).to.equal(before);
+    expect(activeTimers()).to.equal(before);
   });
 
   it('is lost when it is one of a test, and the test has given the timers back', () => {

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { ExpiryTimer, FarTimers } from '../../../lib/wait/timers';
+import { activeTimers } from '../../support/activeTimers';
 
 /** Longer than the longest timer of Node. */
 const VERY_LONG_MS = 3_000_000_000;
@@ -133,14 +134,14 @@ describe('ExpiryTimer', () => {
 
   it('does not keep the process alive', () => {
     clock.restore();
-    const before = process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
+    const before = activeTimers();
     const countdown = new ExpiryTimer(
       farTimers,
       () => 1000,
       () => {},
     );
     countdown.start();
-    const after = process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
+    const after = activeTimers();
     countdown.stop();
 
     expect(after).to.equal(before);
