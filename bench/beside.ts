@@ -1,8 +1,22 @@
+import type { Master } from '../spec/support/Master';
 import { startMasters } from '../spec/support/masters';
 import { rowsOf } from './besideRows';
 import { OWN } from './contenders';
-import { interleaved, percentile, type Figures, type Measured, type Row } from './measure';
+import { interleaved, intervalOfMedian, median, ratioOf, type Figures, type Measured, type Row } from './measure';
 import type { WorkerProcess } from './WorkerProcess';
+
+/**
+ * Two sets of masters differ by up to a tenth, for as long as they run. More rounds on the same ones do not even that out. So
+ * the rounds of a row are split into so many trials, each with new masters.
+ */
+const MOST_TRIALS = 20;
+
+/** The medians of the rounds on one pair of sets. */
+interface Trial {
+  readonly own: number;
+  readonly other: number;
+  readonly ratio: number;
+}
 
 /**
  * Compares this library with another version of it, row by row. Each version has its own masters.
@@ -11,8 +25,8 @@ import type { WorkerProcess } from './WorkerProcess';
  * @param only a part of the titles of the wanted rows
  */
 export async function benchBeside(other: string, rounds: number, windowMs: number, only: string): Promise<void> {
-  console.log(`This library beside ${other}: medians, and the median of each round's own ratio.`);
-  console.log('Below 1, this library takes less. In brackets: the quartiles of the ratios.\n');
+  console.log(`This library beside ${other}: medians of the trials, and of their ratios.`);
+  console.log('Below 1, this library takes less. In brackets: where that median lies, with 95 % confidence.\n');
   const crew: WorkerProcess[] = [];
   const wanted = rowsOf(rounds, windowMs, crew).filter(({ title }) => title.includes(only));
   if (wanted.length === 0) throw new Error(`no row has "${only}" in its title`);
@@ -23,23 +37,40 @@ export async function benchBeside(other: string, rounds: number, windowMs: numbe
   }
 }
 
-function print(title: string, [own, other]: readonly Figures[]): void {
-  if (own === undefined || other === undefined) return;
-  const ratios = own.rounds.map((value, round) => value / (other.rounds[round] ?? NaN));
-  const medians = [own, other].map(({ value }) => value.toFixed(value < 10 ? 3 : 1).padStart(10)).join('');
-  const [low, high] = [percentile(ratios, 0.25).toFixed(2), percentile(ratios, 0.75).toFixed(2)];
-  console.log(`${title.padEnd(60)}${medians}${own.ratio.toFixed(2).padStart(7)}  (${low}, ${high})`);
+function print(title: string, trials: readonly Trial[]): void {
+  const ratios = trials.map(({ ratio }) => ratio);
+  const values = [median(trials.map(({ own }) => own)), median(trials.map(({ other }) => other))];
+  const medians = values.map((value) => value.toFixed(value < 10 ? 3 : 1).padStart(10)).join('');
+  const [low, high] = intervalOfMedian(ratios).map((bound) => bound.toFixed(2));
+  console.log(`${title.padEnd(62)}${medians}${median(ratios).toFixed(2).padStart(7)}  (${low}, ${high})`);
 }
 
-/** @returns the figures of this version, and those of the other one */
-async function compare(row: Row, other: string): Promise<readonly Figures[]> {
-  const masters = [await startMasters(row.masters), await startMasters(row.masters)];
+async function compare(row: Row, other: string): Promise<readonly Trial[]> {
+  const count = Math.min(row.rounds, MOST_TRIALS);
+  const trials: Trial[] = [];
+  for (let at = 0; at < count; at += 1) {
+    // The code is compiled after the first trial.
+    const warmUp = at === 0 ? row.warmUp : Math.min(row.warmUp ?? 1, 1);
+    const versions = at % 2 === 0 ? [OWN, other] : [other, OWN];
+    const figures = await runTrial(row, versions, Math.ceil(row.rounds / count), warmUp);
+    const of = (version: string): number => figures.find(({ name }) => name === version)?.value ?? NaN;
+    const ratio = ratioOf(figures[versions.indexOf(OWN)] as Figures, figures, other);
+    trials.push({ own: of(OWN), other: of(other), ratio });
+  }
+  return trials;
+}
+
+/** Opens the versions in this order, each on new masters of its own, and measures them in turns. */
+async function runTrial(row: Row, versions: readonly string[], rounds: number, warmUp?: number) {
+  const masters: (readonly Master[])[] = [];
   const opened: (Measured & { readonly name: string })[] = [];
   try {
-    for (const [index, version] of [OWN, other].entries()) {
-      opened.push({ name: version, ...(await row.open(masters[index] ?? [], version)) });
+    for (const version of versions) {
+      const set = await startMasters(row.masters);
+      masters.push(set);
+      opened.push({ name: version, ...(await row.open(set, version)) });
     }
-    return await interleaved(opened, row.rounds, other, (one) => one.measure(), row.warmUp);
+    return await interleaved(opened, rounds, OWN, (one) => one.measure(), warmUp);
   } finally {
     await Promise.all(opened.map((one) => one.close()));
     await Promise.all(masters.flat().map((master) => master.stop()));

@@ -14,7 +14,7 @@ import type { WorkerProcess } from './WorkerProcess';
 
 const LANES = 64;
 const LEASES = { ttlMs: 3000, forMs: 2500 };
-const IDLE = { waiters: 2000, ttlMs: 60_000, settlingMs: 6000, forMs: 2000 };
+const IDLE = { waiters: 2000, ttlMs: 60_000, settlingMs: 6000, forMs: 5000 };
 /** Until then, the library has noticed a lost master. */
 const NOTICING_MS = 1500;
 
@@ -120,20 +120,21 @@ function idleRow(rounds: number): Row {
     open: async (set, version) => {
       const [holder, waiter] = [await openLock(set, version), await openLock(set, version)];
       const keys = Array.from({ length: IDLE.waiters }, (_, index) => `bench:idle:${index}`);
-      await Promise.all(keys.map((key) => holder.acquireLock('bench', key, IDLE.ttlMs, IDLE.ttlMs)));
-      const ending = new AbortController();
-      const waits = keys.map((key) =>
-        waiter.acquireLock('bench', key, IDLE.ttlMs, IDLE.ttlMs, ending.signal).catch(() => {}),
-      );
-      await sleep(IDLE.settlingMs);
-      return {
-        measure: async () => (await spent(IDLE.forMs)).cpuUs / 1000,
-        close: async () => {
-          ending.abort();
-          await Promise.all(waits);
-          await Promise.all([holder.close('bench'), waiter.close('bench')]);
-        },
+      // Both versions run in this process. So the callers of one wait only while it is measured.
+      const measure = async (): Promise<number> => {
+        await Promise.all(keys.map((key) => holder.acquireLock('bench', key, IDLE.ttlMs, IDLE.ttlMs)));
+        const ending = new AbortController();
+        const waits = keys.map((key) =>
+          waiter.acquireLock('bench', key, IDLE.ttlMs, IDLE.ttlMs, ending.signal).catch(() => {}),
+        );
+        await sleep(IDLE.settlingMs);
+        const { cpuUs } = await spent(IDLE.forMs);
+        ending.abort();
+        await Promise.all(waits);
+        await Promise.all(keys.map((key) => holder.releaseLock('bench', key)));
+        return cpuUs / 1000;
       };
+      return { measure, close: () => Promise.all([holder.close('bench'), waiter.close('bench')]) };
     },
   };
 }

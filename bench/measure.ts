@@ -120,3 +120,19 @@ export function median(values: readonly number[]): number {
   const [low, high] = [sorted[sorted.length % 2 === 0 ? middle - 1 : middle], sorted[middle]];
   return ((low ?? NaN) + (high ?? NaN)) / 2;
 }
+
+/**
+ * Where the median of all such values lies, with 95 % confidence at least. Each value is below it as often as above, whatever
+ * their distribution. Five values or fewer set no bound.
+ */
+export function intervalOfMedian(values: readonly number[]): readonly [number, number] {
+  const sorted = [...values].sort((a, b) => a - b);
+  const count = sorted.length;
+  // The chance that exactly `below` values are below it, as a logarithm: 2 ** -count may be too small for a number.
+  let [below, logChance, chance] = [0, -count * Math.LN2, 0];
+  while ((chance += Math.exp(logChance)) <= 0.025) {
+    logChance += Math.log((count - below) / (below + 1));
+    below += 1;
+  }
+  return [sorted[below - 1] ?? 0, sorted[count - below] ?? Infinity];
+}

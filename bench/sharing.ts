@@ -31,7 +31,7 @@ export function sharingRows(rounds: number): readonly Row[] {
   const few = Math.ceil(rounds / 10);
   return [
     // What a call costs beside few is the least that this way to measure can show.
-    ...SMALL.flatMap((sharing) => [pairRow(sharing, rounds), costRow(sharing, few)]),
+    ...SMALL.flatMap((sharing) => [pairRow(sharing, rounds), costRow(sharing, rounds)]),
     ...LARGE.flatMap((sharing) => [pairRow(sharing, few, 1), costRow(sharing, few)]),
   ];
 }
