@@ -46,7 +46,7 @@ export function withPlaces(names: readonly string[], [key = '']: readonly string
 }
 
 /** The name of the semaphore that a key belongs to; the key itself where it is none of a semaphore. */
-export const nameOf = (key: string): string => key.split(PLACE, 1)[0] ?? key;
+export const nameOf = (key: string): string => (key.includes(PLACE) ? key.slice(0, key.indexOf(PLACE)) : key);
 
 /** For scripts: the queue for a key. All places of a semaphore have one. */
 export const QUEUE_OF = `
@@ -58,6 +58,9 @@ end
 
 /** For scripts: whether the caller wants a place of a semaphore, or is a reader. */
 export const IS_SHARING = `string.sub(ARGV[1], ${AT + 1}, ${AT + 1}) == '8'`;
+
+/** Where {@link IS_SHARING}: the number of places less one; nil for a reader. */
+export const LAST_PLACE = `tonumber(string.sub(ARGV[1], ${AT + 2}, ${AT + READER.length}))`;
 
 /** For scripts: what the kind of a token is. */
 export const KIND_OF = `

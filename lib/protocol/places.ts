@@ -1,4 +1,4 @@
-import { PLACE, QUEUE_OF } from './lockKind';
+import { LAST_PLACE, PLACE, QUEUE_OF } from './lockKind';
 import { CLOCK_MS, KEPT, SECRET_LENGTH } from './lockValue';
 
 /** A master looks at so many places of a semaphore at most for the first one that ends. There may be a thousand. */
@@ -6,6 +6,9 @@ const MOST_LOOKED_AT = 50;
 
 /** With more places, a master notes which ones are free, or that none is. It would take it 0.5 ms to look at a thousand. */
 const MOST_WITHOUT_NOTES = 50;
+
+/** For scripts, where the token is not that of an exclusive lock: whether it is one of a semaphore without notes. */
+export const HAS_FEW_PLACES = `(${LAST_PLACE} or ${MOST_WITHOUT_NOTES}) < ${MOST_WITHOUT_NOTES}`;
 
 /** A refused caller gets the number of one of so many free places that are noted. */
 const MOST_NAMED = 16;

@@ -262,7 +262,7 @@ local function findLock(key)
   if others.count == 0 then return 'former' end
   return others.areReaders and 'shared' or 'unclear', others
 end
--- Deletes the token from a key, and leaves those of others. Returns whether the key had it.
+-- Deletes the token from a key, and leaves those of others. Returns whether the key had it, and those others.
 local function takeOut(key)
   local found, others = findLock(key)
   if found == 'gone' then return false end
@@ -273,6 +273,6 @@ local function takeOut(key)
     redis.pcall('pexpire', key, math.max(1, redis.call('pttl', key)))
     writeTokens(key, others)
   end
-  return true
+  return true, others
 end
 `;

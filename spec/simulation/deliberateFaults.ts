@@ -8,6 +8,7 @@ import { begun } from '../../lib/recovery/lives';
 import { FencingProposal } from '../../lib/round/Votes';
 import { Rounds } from '../../lib/round/Rounds';
 import { Stopwatch } from '../../lib/round/Stopwatch';
+import { REMEMBERS } from '../../lib/protocol/record';
 import type { ViolationKind } from './checker/Violations';
 import type { ClusterSettings } from './cluster/Cluster';
 import { ClusterNode } from './cluster/ClusterNode';
@@ -58,7 +59,7 @@ function replace<Owner extends object, Name extends keyof Owner>(
 }
 
 /** In the script that extends a lock: whether the master knows all locks. */
-const IS_SOUND = 'isSound = remembers()';
+const IS_SOUND = `isSound = ${REMEMBERS}`;
 
 /** Sets the keys that no longer exist, at the beginning of an extension. */
 const RESTORE_KEYS = `
@@ -282,7 +283,7 @@ export const DELIBERATE_FAULTS: readonly DeliberateFault[] = [
     steps: [acquire(0, { lockKind: 'reader' }), later(100, acquire(1))],
     rewrite: (source) =>
       source
-        .replace('if #KEYS == 1 and #ARGV == 2 then', 'if false then')
+        .replace('isPlain = #KEYS == 1 and #ARGV == 2', 'isPlain = false')
         .replace(IS_TAKEN, `${IS_TAKEN} and not isReader(value)`),
   },
   {
