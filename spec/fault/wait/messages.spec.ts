@@ -1,6 +1,7 @@
+import { expect } from 'chai';
 import { MessageDropProxy } from '../../../bench/MessageDropProxy';
 import type { RedisLock } from '../../../lib';
-import { addressesOf, useLocks, useMasters } from '../../integration/lock/locks';
+import { addressesOf, standsOnAll, useLocks, useMasters, useProxies } from '../../integration/lock/locks';
 import { until } from '../../support/until';
 import { acquireEverywhere, begun, LONG, NO_POLLING, soon, untilWaiting } from '../../integration/wait/waiting';
 
@@ -51,4 +52,32 @@ describe('A waiter', () => {
       await until(() => dropping().length === missed, 'the others have sent a message, too');
     });
   }
+});
+
+describe('A release message that comes after its waiter has got the lock', () => {
+  const locks = useLocks();
+  const masters = useMasters(3);
+  const proxies = useProxies(masters);
+
+  it('costs the masters no command', async () => {
+    const holder = await locks.open({ connections: addressesOf(masters) });
+    const options = { ...NO_POLLING, node_timeout: LONG };
+    const waiter = await locks.open({ connections: addressesOf(proxies), options });
+    await acquireEverywhere(holder, masters);
+    const acquired = begun(waiter.acquireLock('123', 'key', LONG, LONG));
+    await untilWaiting(masters, 'key');
+    proxies[0]?.hold('down');
+    await holder.releaseLock('123', 'key');
+    await soon(acquired, 'it is woken');
+    await masters[1]?.command('CONFIG', 'RESETSTAT');
+    proxies[0]?.pass();
+
+    // With the first key it has read the message, and the second one follows whatever it has sent then.
+    for (const key of ['first', 'second']) {
+      await waiter.acquireLock('123', key, LONG);
+      await until(() => standsOnAll(masters, key), 'every master has the lock');
+    }
+    // Only a waiter that leaves reads a part of a key.
+    expect(await masters[1]?.command('INFO', 'commandstats')).not.to.include('cmdstat_getrange');
+  });
 });
