@@ -7,7 +7,8 @@ interface Message {
   readonly body: string;
   readonly args: readonly Argument[];
   readonly numKeys: number;
-  /** All but the number of words, and the mark. */
+  readonly isMarked: boolean;
+  /** All but the mark. */
   readonly text: string;
   /** Without tokens. */
   readonly shown: string[];
@@ -16,16 +17,20 @@ interface Message {
 /** The message of the present turn, since a round asks all masters in one turn; null for none. */
 let last: Message | null = null;
 
-function messageOf(name: string, body: string, numKeys: number, args: readonly Argument[]): Message {
-  if (last?.args === args && last.numKeys === numKeys && last.body === body) return last;
-  // It has a token, which is to stay in memory no longer than necessary.
-  if (last === null) queueMicrotask(() => (last = null));
-  const count = String(numKeys);
-  const words = [ascii(name), name === 'eval' ? bulk(body) : ascii(body), ascii(count)];
-  for (const arg of args) words.push(typeof arg === 'number' ? ascii(String(arg)) : bulk(arg));
-  const shown = [body, count, ...args.slice(0, numKeys).map(String), '?'];
-  // `+` would leave it in pieces, and each master's write would collect them anew.
-  return (last = { body, args, numKeys, text: words.join(''), shown });
+function messageOf(name: string, body: string, numKeys: number, args: readonly Argument[], isMarked: boolean): Message {
+  if (last?.args === args && last.numKeys === numKeys && last.body === body && last.isMarked === isMarked) return last;
+  // It has a token, which is to stay in memory no longer than necessary. `queueMicrotask` costs several times as much.
+  if (last === null) void Promise.resolve().then(() => (last = null));
+  const words = [name, body, String(numKeys)];
+  for (const arg of args) words.push(String(arg));
+  const head = `*${words.length + (isMarked ? 1 : 0)}\r\n`;
+  let text = head;
+  for (const word of words) text += `$${word.length}\r\n${word}\r\n`;
+  // Mostly each character is one byte. Counting them also joins the pieces, which each master's write would do anew.
+  if (Buffer.byteLength(text) !== text.length) text = head + words.map(bulk).join('');
+  const shown = words.slice(1, numKeys + 3);
+  shown.push('?');
+  return (last = { body, args, numKeys, isMarked, text, shown });
 }
 
 /**
@@ -55,10 +60,11 @@ export class ScriptCall extends Command {
     const { sha, source, returnsTokens } = taggedScript(script, tag);
     const args = taggedArguments(tag, numKeys, untagged);
     const [name, body] = isByName ? ['evalsha', sha] : ['eval', source];
-    const { text, shown } = messageOf(name, body, tag === '' ? numKeys : Math.max(1, numKeys), args);
+    const keys = tag === '' ? numKeys : Math.max(1, numKeys);
+    const { text, shown } = messageOf(name, body, keys, args, mark !== null);
     super(name, [], { replyEncoding: 'utf8' });
     this.args = shown;
-    this.#written = mark === null ? `*${args.length + 3}\r\n${text}` : `*${args.length + 4}\r\n${text}${bulk(mark)}`;
+    this.#written = mark === null ? text : text + bulk(mark);
     this.#returnsTokens = returnsTokens;
     if (!returnsTokens) return;
     this.promise = this.promise.then((reply: unknown) => {
@@ -83,15 +89,14 @@ export class ScriptCall extends Command {
  */
 function initPromise(this: Command): void {
   this.promise = new Promise((resolve, reject) => {
-    this.resolve = (reply: unknown) => resolve(this.transformReply(reply as Buffer));
+    this.resolve = (reply: unknown) =>
+      resolve(typeof reply === 'number' ? reply : this.transformReply(reply as Buffer));
     this.reject = reject;
   });
 }
 Object.defineProperty(ScriptCall.prototype, 'initPromise', { value: initPromise });
 
 const bulk = (text: string): string => `$${Buffer.byteLength(text)}\r\n${text}\r\n`;
-/** The same for a text that is known to have one byte for each character. */
-const ascii = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 
 /** Where the text of commands goes. */
 interface Destination {

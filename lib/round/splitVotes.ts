@@ -39,8 +39,8 @@ export function firstOf(
 
 /** Whether a quorum names the same holder. */
 export function isHeldByOne(answers: readonly Answer[], quorum: number): boolean {
-  const marks = answers.flatMap(({ vote }) => (vote?.kind === 'taken' && vote.mark !== null ? [vote.mark] : []));
-  return marks.some((mark) => marks.filter((other) => other === mark).length >= quorum);
+  const marks = answers.map(({ vote }) => (vote?.kind === 'taken' ? vote.mark : null));
+  return marks.some((mark) => mark !== null && marks.filter((other) => other === mark).length >= quorum);
 }
 
 /** {@link firstOf}, once the answers say it. */
@@ -57,9 +57,8 @@ export async function firstIn(
 
 /** How many contenders have a vote. */
 function marksIn(answers: readonly Answer[]): number {
-  return new Set(
-    answers.flatMap(({ vote }) => (vote?.kind === 'taken' ? [vote.mark] : vote?.kind === 'granted' ? [''] : [])),
-  ).size;
+  const cast = answers.filter(({ vote }) => vote?.kind === 'taken' || vote?.kind === 'granted');
+  return new Set(cast.map(({ vote }) => (vote?.kind === 'taken' ? vote.mark : ''))).size;
 }
 
 /** For how long contenders try to resolve split votes, in ms. */
