@@ -1,0 +1,73 @@
+import { expect } from 'chai';
+import type { RedisLock } from '../../../lib';
+import type { KnownList } from '../../../lib/protocol/record';
+import { useLocks } from '../../integration/lock/locks';
+import { listsOf, rewrite } from '../../support/marks';
+import { until } from '../../support/until';
+import { attempt, cut, isReady, openSettled, serverAt, statesOf, useRoads, useServers } from './setup';
+
+/** No test waits for so long. */
+const GUARD_MS = 600_000;
+
+/** What another machine has noted of a list, in guards: for how long it was in use, and how long ago that was. */
+type Use = readonly [lasted: number, ago: number];
+
+describe('Where other machines have used ABC, and then ABD', () => {
+  const locks = useLocks();
+  const servers = useServers(4);
+  const roads = useRoads(servers);
+  const openWithout = (absent: number): Promise<RedisLock> =>
+    openSettled(locks, roads.toSpliced(absent, 1), { restart_guard: GUARD_MS });
+  const openABC = (): Promise<RedisLock> => openWithout(3);
+  const openABD = (): Promise<RedisLock> => openWithout(2);
+
+  async function use(ofABC: Use, ofABD: Use): Promise<void> {
+    for (const open of [openABC, openABD]) await (await open()).close(null);
+    const [abc] = await listsOf(serverAt(servers, 2));
+    const noted = ([id, list]: [string, KnownList]): [string, KnownList] => {
+      const [lasted, ago] = id === abc ? ofABC : ofABD;
+      const used = { machine: 'another', uptimeMs: 1, wallMs: Date.now() - ago * GUARD_MS };
+      return [id, { ...list, used, uses: { ...used, ms: lasted * GUARD_MS } }];
+    };
+    for (const server of servers) {
+      await rewrite(server, (memory) => ({
+        ...memory,
+        lists: Object.fromEntries(Object.entries(memory.lists).map(noted)),
+      }));
+    }
+  }
+
+  async function attemptWithoutB(lock: RedisLock): Promise<unknown> {
+    cut(roads.slice(1, 2));
+    await until(() => statesOf(lock)[1] === 'unavailable', 'B is away');
+    return attempt(lock, 'key');
+  }
+
+  it('ABC goes on without B while it is the earlier list', async () => {
+    await use([0.5, 0], [0.1, 0]);
+
+    expect(await attemptWithoutB(await openABC())).to.equal(true);
+  });
+
+  for (const nth of ['first', 'second']) {
+    it(`the ${nth} process that comes back to ABC needs B, as ABD may have a lock on B and D`, async () => {
+      await use([10, 3], [3, 0]);
+      if (nth === 'second') await (await openABC()).close(null);
+
+      expect(await attemptWithoutB(await openABC())).to.equal('NO_QUORUM');
+    });
+  }
+
+  it('ABD does not become the earlier list while the processes of ABC stand still', async () => {
+    await use([0.3, 0.7], [0.7, 0]);
+
+    expect(statesOf(await openABD())).to.eql(['ready', 'ready', 'quarantined']);
+  });
+
+  it('the times of jobs with ABD add up, however seldom they run', async () => {
+    await use([10, 20], [3, 5]);
+    const lock = await openABD();
+
+    await until(() => isReady(lock), 'D has its vote');
+  });
+});
