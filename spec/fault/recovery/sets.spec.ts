@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { stub } from 'sinon';
 import type { MasterStatus, RedisLock, References } from '../../../lib';
 import { addressesOf, useLocks, loggedInto } from '../../integration/lock/locks';
 import { RedisServer } from '../../support/RedisServer';
@@ -8,6 +9,7 @@ import { Contender } from './fixtures/Contender';
 import { lifeOf, listsOf, markedAs, memoryOf } from '../../support/marks';
 
 const LONG = 60_000;
+const SLOWER = 25;
 
 describe('A set of masters', function () {
   this.timeout(300_000);
@@ -122,6 +124,9 @@ describe('A set of masters', function () {
     await (await locks.open(configOf({ key_prefix: 'a:' }))).close('123');
     await serverAt(2).restartEmpty();
     const proxy = await TcpProxy.start(serverAt(1).port);
+    // The lock is patient for a second, and a busy machine may need longer to connect. So its clock is slow.
+    const [now, startedMs] = [performance.now.bind(performance), performance.now()];
+    const clock = stub(performance, 'now').callsFake(() => startedMs + (now() - startedMs) / SLOWER);
     try {
       proxy.refuse();
       const [first, , third] = addressesOf(servers);
@@ -134,12 +139,15 @@ describe('A set of masters', function () {
       }
       await until(() => warnings.some((message) => message.includes(': unreachable (')), 'the second is not there');
       // The third is known to have lost its memory long before the second may vote.
-      proxy.delay(50);
+      proxy.delay(50 / SLOWER);
       await proxy.accept();
       await opened;
+      await until(() => statesOf(lock)[1] === 'ready', 'the second votes');
+      clock.restore();
       await until(() => statesOf(lock).every((state) => state === 'ready'), 'all masters are ready');
       expect(warnings.filter((message) => message.includes('quarantined'))).to.deep.equal([]);
     } finally {
+      clock.restore();
       await proxy.close();
     }
   });

@@ -7,7 +7,7 @@ import { BadRequestException, ConflictException, ConnectionException } from 'pip
 import type { LeaseHandover } from '../../../lib';
 import { until } from '../../support/until';
 import { addressesOf, standsOnAll, thrownBy, useLocks, useMasters, valuesOn } from '../lock/locks';
-import { TYPESCRIPT } from '../../support/typescript';
+import { QUIET, TYPESCRIPT } from '../../support/typescript';
 
 const FIXTURE = join(__dirname, 'fixtures/adopt.ts');
 const LONG = 60_000;
@@ -35,7 +35,7 @@ describe('A lease that is handed over', function () {
 
   /** Starts a process that adopts the lease. `next` returns the next line of its output. */
   function adoptElsewhere(handedOver: LeaseHandover): { next(): Promise<unknown>; goOn(): void } {
-    const args = [...TYPESCRIPT, FIXTURE, JSON.stringify(config()), JSON.stringify(handedOver)];
+    const args = [...TYPESCRIPT, QUIET, FIXTURE, JSON.stringify(config()), JSON.stringify(handedOver)];
     const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] });
     children.push(child);
     const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
