@@ -1,6 +1,6 @@
 import { readFileSync, readlinkSync } from 'node:fs';
 import { claimIn } from '../protocol/mergeLocks';
-import { type Lasted, type Memory, type Moment, UNMEASURED } from '../protocol/record';
+import { type KnownList, type Lasted, type Memory, type Moment, UNMEASURED } from '../protocol/record';
 
 /**
  * How long things on one master have lasted, at the least. This process measures the time since it first saw them, with its
@@ -21,7 +21,8 @@ export class Ages {
     ]);
     const atMs = performance.now();
     for (const name of this.#seen.keys()) if (!things.has(name)) this.#seen.delete(name);
-    for (const [name, lasted] of things) {
+    const quiet = Object.values(lists).map((one): [string, Lasted] => [JSON.stringify(one.used), quietOf(one)]);
+    for (const [name, lasted] of [...things, ...quiet]) {
       const ms = Math.max(this.ms(name), lasted.ms + (passedSince(lasted) ?? 0));
       this.#seen.set(name, { ms, atMs, missedMs: this.#seen.get(name)?.missedMs ?? this.#readMs });
     }
@@ -43,6 +44,9 @@ export class Ages {
     return seen === undefined ? 0 : seen.ms + performance.now() - seen.atMs;
   }
 }
+
+/** For how long the last sign of a list was noted to be there. A note of a former sign does not count. */
+export const quietOf = ({ used, quiet }: KnownList): Lasted => (quiet.sign === used.uptimeMs ? quiet : UNMEASURED);
 
 /** The present moment. */
 export function now(): Moment {

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
-import type { KnownList } from '../../../lib/protocol/record';
+import { MARKER } from '../../../lib/master/Script';
+import { fieldOf, type KnownList } from '../../../lib/protocol/record';
 import { useLocks } from '../../integration/lock/locks';
 import { listsOf, rewrite } from '../../support/marks';
 import { until } from '../../support/until';
@@ -49,14 +50,36 @@ describe('Where other machines have used ABC, and then ABD', () => {
     expect(await attemptWithoutB(await openABC())).to.equal(true);
   });
 
-  for (const nth of ['first', 'second']) {
-    it(`the ${nth} process that comes back to ABC needs B, as ABD may have a lock on B and D`, async () => {
-      await use([10, 3], [3, 0]);
-      if (nth === 'second') await (await openABC()).close(null);
-
-      expect(await attemptWithoutB(await openABC())).to.equal('NO_QUORUM');
+  it('short jobs with ABD end ABC, so that it cannot come back as a list that is in use for long', async () => {
+    await use([10, 0], [0, 0]);
+    const [a, c] = [serverAt(servers, 0), serverAt(servers, 2)];
+    const [abc = ''] = await listsOf(c);
+    await rewrite(a, ({ lists, ...memory }) => {
+      return { ...memory, lists: { ...lists, [abc]: { ...(lists[abc] as KnownList), guardMs: 2000 } } };
     });
-  }
+
+    await until(async () => {
+      await (await openABD()).close(null);
+      return !(await listsOf(a)).includes(abc);
+    }, 'ABC has no entry any more');
+    expect(await a.command('HGET', MARKER, fieldOf(abc)), 'its votes do not count').to.be.oneOf([null, '']);
+  });
+
+  it('ABC does not get its former time from C, where A and B have ended it', async () => {
+    await use([10, 0], [3, 0]);
+    const [abc = ''] = await listsOf(serverAt(servers, 2));
+    for (const server of servers.slice(0, 2)) {
+      await rewrite(server, ({ lists, lasted, ...memory }) => {
+        const others = Object.fromEntries(Object.entries(lists).filter(([id]) => id !== abc));
+        return { ...memory, lists: others, lasted: { ...lasted, ms: 20 * GUARD_MS } };
+      });
+    }
+    const first = await openABC();
+    await until(() => isReady(first), 'all masters are ready');
+    await first.close(null);
+
+    expect(await attemptWithoutB(await openABC())).to.equal('NO_QUORUM');
+  });
 
   it('ABD does not become the earlier list while the processes of ABC stand still', async () => {
     await use([0.3, 0.7], [0.7, 0]);

@@ -32,6 +32,14 @@ describe('The record of a master', () => {
     expect(Object.keys((await read(memory({ lists }))).memory.lists)).to.deep.equal([OWN]);
   });
 
+  it('counts for how long others have seen the sign of another machine, but not a former sign', async () => {
+    const quiet = { ms: 0, ...earlier(90_000), sign: 2 };
+    const seen = (uptimeMs: number) => knownList({ used: { machine: 'another', uptimeMs, wallMs: 0 }, quiet });
+    const { memory: present } = await read(memory({ lists: { [OWN]: seen(3), [OTHER]: seen(2) } }));
+
+    expect(Object.keys(present.lists)).to.deep.equal([OWN]);
+  });
+
   it('says nothing of the last sign of a list whose entry may be a copy', async () => {
     const used = earlier(1_000);
     const lists = { [OWN]: knownList({ state: 'known', used }), [OTHER]: knownList({ state: 'former', used }) };
