@@ -74,7 +74,9 @@ describe('The command redlock treats signals as people expect', function () {
   });
 
   it('and ends a stopped command with timeout', async () => {
-    const { child, ended } = shell('exec "$@" run job -- sh -c "echo begin >> log; kill -STOP \\$\\$; exec sleep 600"');
+    const { child, ended } = shell(
+      'exec "$@" run job -- sh -c "(kill -STOP \\$\\$; echo begin >> log); exec sleep 600"',
+    );
     await work.begun();
     // As `timeout` and systemd do.
     child.kill('SIGTERM');

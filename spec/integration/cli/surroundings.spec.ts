@@ -6,6 +6,7 @@ import { until } from '../../support/until';
 import { useMasters } from '../lock/locks';
 import { REDLOCK, urisOf, useCommand } from './command';
 import { useWork } from './work';
+import { untilWatched } from './watched';
 
 describe('The command redlock bears what happens around it', function () {
   this.timeout(300_000);
@@ -59,6 +60,7 @@ describe('The command redlock bears what happens around it', function () {
   it('and stops its work while it is stopped itself, so that nobody works beside the next holder', async () => {
     const { child, ended } = shell('exec "$@" run job --ttl 3000 -- sh -c "setsid ./work & ./work"');
     await work.begun(2);
+    await untilWatched(child);
     child.kill('SIGSTOP');
     await until(isStopped, 'the work stands still');
     expect((await start(['run', 'job', '--', 'echo', 'next']).ended).output).to.equal('next\n');
@@ -71,6 +73,7 @@ describe('The command redlock bears what happens around it', function () {
   it('and goes on with its work after a short stop', async () => {
     const { child, ended } = shell('exec "$@" run job --ttl 6000000 -- sh -c "setsid ./work & ./work"');
     await work.begun(2);
+    await untilWatched(child);
     child.kill('SIGSTOP');
     await until(isStopped, 'the work stands still');
     child.kill('SIGCONT');
