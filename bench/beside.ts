@@ -2,7 +2,7 @@ import type { Master } from '../spec/support/Master';
 import { startMasters } from '../spec/support/masters';
 import { rowsOf } from './besideRows';
 import { OWN } from './contenders';
-import { interleaved, intervalOfMedian, median, ratioOf, type Figures, type Measured, type Row } from './measure';
+import { interleaved, intervalOfMedian, median, type Figures, type Measured, type Row } from './measure';
 import type { WorkerProcess } from './WorkerProcess';
 
 /**
@@ -51,26 +51,24 @@ async function compare(row: Row, other: string): Promise<readonly Trial[]> {
   for (let at = 0; at < count; at += 1) {
     // The code is compiled after the first trial.
     const warmUp = at === 0 ? row.warmUp : Math.min(row.warmUp ?? 1, 1);
-    const versions = at % 2 === 0 ? [OWN, other] : [other, OWN];
-    const figures = await runTrial(row, versions, Math.ceil(row.rounds / count), warmUp);
-    const of = (version: string): number => figures.find(({ name }) => name === version)?.value ?? NaN;
-    const ratio = ratioOf(figures[versions.indexOf(OWN)] as Figures, figures, other);
-    trials.push({ own: of(OWN), other: of(other), ratio });
+    trials.push(await runTrial(row, other, at % 2 === 0, Math.ceil(row.rounds / count), warmUp));
   }
   return trials;
 }
 
-/** Opens the versions in this order, each on new masters of its own, and measures them in turns. */
-async function runTrial(row: Row, versions: readonly string[], rounds: number, warmUp?: number) {
+/** Opens both versions, each on new masters of its own, and measures them in turns. */
+async function runTrial(row: Row, other: string, isOwnFirst: boolean, rounds: number, warmUp?: number): Promise<Trial> {
   const masters: (readonly Master[])[] = [];
   const opened: (Measured & { readonly name: string })[] = [];
   try {
-    for (const version of versions) {
+    for (const version of isOwnFirst ? [OWN, other] : [other, OWN]) {
       const set = await startMasters(row.masters);
       masters.push(set);
       opened.push({ name: version, ...(await row.open(set, version)) });
     }
-    return await interleaved(opened, rounds, OWN, (one) => one.measure(), warmUp);
+    const figures = await interleaved(opened, rounds, other, (one) => one.measure(), warmUp);
+    const [own, base] = (isOwnFirst ? figures : figures.toReversed()) as readonly [Figures, Figures];
+    return { own: own.value, other: base.value, ratio: own.ratio };
   } finally {
     await Promise.all(opened.map((one) => one.close()));
     await Promise.all(masters.flat().map((master) => master.stop()));

@@ -5,6 +5,7 @@ import { type SinonFakeTimers, useFakeTimers } from 'sinon';
 import type { HostAndPort, MasterEndpoint, SentinelGroup } from '../../../lib/config/MasterEndpoint';
 import type { MasterError } from '../../../lib/master/MasterError';
 import { Whereabouts } from '../../../lib/master/Whereabouts';
+import { endpointAt } from '../../support/endpointAt';
 import { until } from '../../support/until';
 
 /** Longer than any test. */
@@ -82,17 +83,7 @@ describe('Sentinels', () => {
 
   const ask = (timeoutMs = NEVER_MS, onMoved: (address: string) => void = () => {}, of = said.map(({ at }) => at)) => {
     const target: SentinelGroup = { kind: 'sentinel', masterName: 'm', sentinels: of };
-    const endpoint: MasterEndpoint = {
-      name: 'a',
-      address: 'm@s',
-      target,
-      db: 0,
-      username: null,
-      password: null,
-      sentinelLogin: null,
-      logInAnew: null,
-      tls: null,
-    };
+    const endpoint: MasterEndpoint = { ...endpointAt(0), address: 'm@s', target };
     const sentinels = new Whereabouts(endpoint, timeoutMs, ({ message }) =>
       onMoved(/^its Sentinels name (.*) now$/.exec(message)?.[1] ?? ''),
     );
