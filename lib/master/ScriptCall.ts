@@ -19,7 +19,7 @@ let last: Message | null = null;
 
 function messageOf(name: string, body: string, numKeys: number, args: readonly Argument[], isMarked: boolean): Message {
   if (last?.args === args && last.numKeys === numKeys && last.body === body && last.isMarked === isMarked) return last;
-  // It has a token, which is to stay in memory no longer than necessary. `queueMicrotask` costs several times as much.
+  // It has a token, which is to stay in memory no longer than necessary.
   if (last === null) void Promise.resolve().then(() => (last = null));
   const words = [name, body, String(numKeys)];
   for (const arg of args) words.push(String(arg));
