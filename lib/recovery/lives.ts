@@ -64,12 +64,12 @@ export function signed(
   memory: Memory,
   list: MasterList,
   id: string,
-  { address, hasReplicas }: ServerInfo,
+  { address, hasReplicas, history }: ServerInfo,
   change: Partial<KnownList>,
 ): Memory {
   const addresses = [...new Set([...memory.addresses, address])].filter((one) => one !== '').slice(0, MOST_ADDRESSES);
   const { masters, guardMs } = list;
   const known = memory.lists[id] ?? { ...NEW_LIST, size: masters.length, guardMs, isPart: id !== list.id };
   const lists = { ...memory.lists, [id]: { ...known, masters, used: now(), isOver: false, ...change } };
-  return { ...memory, addresses, hadReplicas: memory.hadReplicas || hasReplicas, lists };
+  return { ...memory, history, addresses, hadReplicas: memory.hadReplicas || hasReplicas, lists };
 }

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import type { MasterStatus, RedisLock } from '../../../lib';
 import { UNHURRIED, useLocks } from '../../integration/lock/locks';
-import { memoryOf } from '../../support/marks';
+import { lifeOf, memoryOf } from '../../support/marks';
 import { RedisServer } from '../../support/RedisServer';
 import { SentinelServer } from '../../support/SentinelServer';
 import { until } from '../../support/until';
@@ -120,6 +120,26 @@ describe('After a failover', function () {
     }
     expect((await Promise.all(loads.map(({ stop }) => stop()))).flat()).to.deep.equal([]);
     expect((await lease.release()).kind).to.equal('released');
+  });
+
+  it('that was planned, the successor votes long before the guard, also where the replica came after the lock', async () => {
+    await start();
+    const [master, replica] = [serverAt(0, 0), serverAt(0, 1)];
+    await replica.pause();
+    await master.restartEmpty();
+    const lock = await open(LONG_GUARD_MS);
+    await until(() => areReady([lock]), 'all masters are ready');
+    // A master takes another replication id when its first replica comes.
+    await replica.resume();
+    await until(
+      async () => (await memoryOf(replica))?.hadReplicas === true && (await lifeOf(replica)) === (await lifeOf(master)),
+      'the replica has the record',
+    );
+
+    await failOver(NAMES[0]);
+    await until(() => masterOf(lock, 0).state !== 'ready', 'the successor is found');
+    await until(() => areReady([lock]), 'all masters are ready again');
+    expect((await memoryOf(replica))?.began).to.equal('lost');
   });
 
   it('whose former master stays away, the successor waits for the guard, and two groups carry the service', async () => {
