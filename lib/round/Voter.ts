@@ -1,14 +1,8 @@
 import type { Master } from '../master/Master';
 import type { MasterError } from '../master/MasterError';
 import type { Argument, Script } from '../master/Script';
-import {
-  ACQUIRE,
-  ACQUIRE_SHARED,
-  acquireArguments,
-  acquireReply,
-  type AcquireRequest,
-  rejoinArguments,
-} from '../protocol/acquire';
+import { ACQUIRE, acquireArguments, acquireReply, type AcquireRequest } from '../protocol/acquire';
+import { ACQUIRE_SHARED, rejoinArguments } from '../protocol/acquireShared';
 import { EXTEND, extendReply, type ExtendRequest, HOLDS, holdsArguments, holdsReply } from '../protocol/extend';
 import { LEAVE } from '../protocol/queue';
 import { kindOf } from '../protocol/lockKind';

@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { IDENTIFY } from '../../../lib/master/Handshake';
 import { MARKER, script, type Script } from '../../../lib/master/Script';
-import { ACQUIRE, ACQUIRE_SHARED, acquireArguments, TRY_ACQUIRE } from '../../../lib/protocol/acquire';
+import { ACQUIRE, acquireArguments, TRY_ACQUIRE } from '../../../lib/protocol/acquire';
+import { ACQUIRE_SHARED } from '../../../lib/protocol/acquireShared';
 import { EXTEND, HOLDS } from '../../../lib/protocol/extend';
 import { KEPT_MS, LEAVE } from '../../../lib/protocol/queue';
 import { MERGE_LOCKS } from '../../../lib/protocol/mergeLocks';
