@@ -1,10 +1,10 @@
 import { readFileSync, readlinkSync } from 'node:fs';
 import { claimIn } from '../protocol/mergeLocks';
-import { type KnownList, type Lasted, type Memory, type Moment, UNMEASURED } from '../protocol/record';
+import { type KnownList, type Lasted, type Memory, type Moment, NEW_LIST, UNMEASURED } from '../protocol/record';
 
 /**
- * How long things on one master have lasted, at the least. This process measures the time since it first saw them, with its
- * monotonic clock. The master's record adds what others have measured before. No clock of a master counts.
+ * How long things on one master have lasted, at the least: since this process first saw them, and as others have noted. Only the
+ * age of a sign may come from the master's clock, which also ends the locks behind that sign.
  */
 export class Ages {
   /** By the name of the thing: for how long it had lasted at a moment of this process, and when it was last missing. */
@@ -12,7 +12,7 @@ export class Ages {
   #readMs = -Infinity;
 
   /** Call this as soon as the reply is there. What was noted of a list or in a claim has itself as its name. */
-  see({ life, lasted, lists }: Memory, claim: string): void {
+  see({ life, lasted, lists }: Memory, claim: string, clockMs: number): void {
     const noted = Object.values(lists).flatMap(({ used, uses }) => [used, uses]);
     const things = new Map<string, Lasted>([
       [life, lasted],
@@ -21,10 +21,12 @@ export class Ages {
     ]);
     const atMs = performance.now();
     for (const name of this.#seen.keys()) if (!things.has(name)) this.#seen.delete(name);
-    const quiet = Object.values(lists).map((one): [string, Lasted] => [JSON.stringify(one.used), quietOf(one)]);
-    for (const [name, lasted] of [...things, ...quiet]) {
-      const ms = Math.max(this.ms(name), lasted.ms + (passedSince(lasted) ?? 0));
-      this.#seen.set(name, { ms, atMs, missedMs: this.#seen.get(name)?.missedMs ?? this.#readMs });
+    for (const [name, lasted] of things) {
+      const { used, seen } = Object.values(lists).find((one) => JSON.stringify(one.used) === name) ?? NEW_LIST;
+      const missedMs = this.#seen.get(name)?.missedMs ?? this.#readMs;
+      const toldMs = seen.sign === used.uptimeMs ? Math.min(clockMs - seen.atMs, atMs - missedMs) : 0;
+      const ms = Math.max(this.ms(name), lasted.ms + (passedSince(lasted) ?? 0), toldMs);
+      this.#seen.set(name, { ms, atMs, missedMs });
     }
     this.#readMs = atMs;
   }
@@ -38,15 +40,17 @@ export class Ages {
     return Math.max(this.ms(moment), passedSince(moment) ?? Math.min(sinceMissedMs, Date.now() - moment.wallMs));
   }
 
+  /** For how long a list has been in use, in ms. That was noted no later than its last sign. */
+  usedMs({ uses, used }: KnownList): number {
+    return Math.max(this.ms(uses), uses.ms + this.ms(used));
+  }
+
   /** In ms; 0 for what this process has not seen. */
   ms(thing: string | Moment): number {
     const seen = this.#seen.get(typeof thing === 'string' ? thing : JSON.stringify(thing));
     return seen === undefined ? 0 : seen.ms + performance.now() - seen.atMs;
   }
 }
-
-/** For how long the last sign of a list was noted to be there. A note of a former sign does not count. */
-export const quietOf = ({ used, quiet }: KnownList): Lasted => (quiet.sign === used.uptimeMs ? quiet : UNMEASURED);
 
 /** The present moment. */
 export function now(): Moment {

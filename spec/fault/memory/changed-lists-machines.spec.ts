@@ -2,8 +2,9 @@ import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
 import { MARKER } from '../../../lib/master/Script';
 import { fieldOf, type KnownList } from '../../../lib/protocol/record';
-import { useLocks } from '../../integration/lock/locks';
+import { addressesOf, UNHURRIED, useLocks } from '../../integration/lock/locks';
 import { listsOf, rewrite } from '../../support/marks';
+import type { RedisServer } from '../../support/RedisServer';
 import { until } from '../../support/until';
 import { attempt, cut, isReady, openSettled, serverAt, statesOf, useRoads, useServers } from './setup';
 
@@ -38,6 +39,26 @@ describe('Where other machines have used ABC, and then ABD', () => {
     }
   }
 
+  /** A and B have long been used without ABC. Nobody has told C. */
+  async function endABC(): Promise<void> {
+    const [abc = ''] = await listsOf(serverAt(servers, 2));
+    for (const server of servers.slice(0, 2)) {
+      await rewrite(server, ({ lists, lasted, ...memory }) => {
+        const others = Object.fromEntries(Object.entries(lists).filter(([id]) => id !== abc));
+        return { ...memory, lists: others, lasted: { ...lasted, ms: 20 * GUARD_MS } };
+      });
+    }
+  }
+
+  /** By the clock of a master, all signs came so many ms earlier. */
+  const passOn = (server: RedisServer, ms: number): Promise<void> =>
+    rewrite(server, ({ lists, ...memory }) => {
+      const older = Object.entries(lists).map(([id, one]): [string, KnownList] => {
+        return [id, { ...one, seen: { sign: one.used.uptimeMs, atMs: one.seen.atMs - ms } }];
+      });
+      return { ...memory, lists: Object.fromEntries(older) };
+    });
+
   async function attemptWithoutB(lock: RedisLock): Promise<unknown> {
     cut(roads.slice(1, 2));
     await until(() => statesOf(lock)[1] === 'unavailable', 'B is away');
@@ -48,6 +69,16 @@ describe('Where other machines have used ABC, and then ABD', () => {
     await use([0.5, 0], [0.1, 0]);
 
     expect(await attemptWithoutB(await openABC())).to.equal(true);
+  });
+
+  it('ABC stays the earlier list after a job whose wall clock is ahead', async () => {
+    await use([0.5, 2], [0.1, 0]);
+    cut(roads.slice(1, 2));
+    const open = (): Promise<RedisLock> =>
+      locks.open({ connections: addressesOf(roads.slice(0, 3)), options: { ...UNHURRIED, restart_guard: GUARD_MS } });
+    await (await open()).close(null);
+
+    expect(await attemptWithoutB(await open())).to.equal(true);
   });
 
   it('short jobs with ABD end ABC, so that it cannot come back as a list that is in use for long', async () => {
@@ -67,18 +98,29 @@ describe('Where other machines have used ABC, and then ABD', () => {
 
   it('ABC does not get its former time from C, where A and B have ended it', async () => {
     await use([10, 0], [3, 0]);
-    const [abc = ''] = await listsOf(serverAt(servers, 2));
-    for (const server of servers.slice(0, 2)) {
-      await rewrite(server, ({ lists, lasted, ...memory }) => {
-        const others = Object.fromEntries(Object.entries(lists).filter(([id]) => id !== abc));
-        return { ...memory, lists: others, lasted: { ...lasted, ms: 20 * GUARD_MS } };
-      });
-    }
+    await endABC();
     const first = await openABC();
     await until(() => isReady(first), 'all masters are ready');
     await first.close(null);
 
     expect(await attemptWithoutB(await openABC())).to.equal('NO_QUORUM');
+  });
+
+  it('ABC does not get its former time from C by way of ABCD', async () => {
+    await use([10, 0], [3, 0]);
+    await endABC();
+    await (await openSettled(locks, roads, { restart_guard: GUARD_MS })).close(null);
+
+    expect(await attemptWithoutB(await openABC())).to.equal('NO_QUORUM');
+  });
+
+  it('C waits like a new master when it comes back long after its last use', async () => {
+    await use([10, 2], [0.5, 0]);
+    await endABC();
+    await passOn(serverAt(servers, 2), 2 * GUARD_MS);
+    const lock = await openABC();
+
+    await until(() => statesOf(lock).join() === 'ready,ready,quarantined', 'C waits for the end of ABD');
   });
 
   it('ABD does not become the earlier list while the processes of ABC stand still', async () => {

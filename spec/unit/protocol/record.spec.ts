@@ -10,9 +10,9 @@ const RUNS = { seed: 20261222, numRuns: 500 } as const;
 const count = fc.nat({ max: 2 ** 40 });
 const moment = { machine: fc.string(), uptimeMs: count, wallMs: count };
 const lasted: fc.Arbitrary<Lasted> = fc.record({ ms: count, ...moment });
-const quiet = fc.record({ ms: count, ...moment, sign: count });
+const seen = fc.record({ sign: count, atMs: count });
 /** The records of commit 481c692 lack some fields. Here are their values then. */
-const NEWER = { masters: [], firstUsers: [], copied: '', uses: UNMEASURED, quiet: { ...UNMEASURED, sign: 0 } };
+const NEWER = { masters: [], firstUsers: [], copied: '', uses: UNMEASURED, seen: { sign: -1, atMs: 0 } };
 const OPTIONAL: { requiredKeys: [] } = { requiredKeys: [] };
 const names = fc.array(fc.string(), { maxLength: 4 });
 const commonList = fc.record({
@@ -29,7 +29,7 @@ const commonList = fc.record({
 const list = fc
   .tuple(
     commonList,
-    fc.record({ masters: names, firstUsers: names, copied: fc.string(), uses: lasted, quiet }, OPTIONAL),
+    fc.record({ masters: names, firstUsers: names, copied: fc.string(), uses: lasted, seen }, OPTIONAL),
   )
   .map(([common, more]) => ({ ...common, ...more }));
 const id = fc.string({ unit: fc.constantFrom(...'0123456789abcdef'), minLength: 12, maxLength: 12 });

@@ -13,7 +13,7 @@ describe('The age of something on a master', () => {
 
   /** What a process has written that measured so many ms. */
   const after = (ms: number): Lasted => ({ ms, ...now() });
-  const see = (ages: Ages, lasted: Lasted, life = 'life'): void => ages.see(memory({ life, lasted }), '');
+  const see = (ages: Ages, lasted: Lasted, life = 'life'): void => ages.see(memory({ life, lasted }), '', 0);
 
   it('counts from when this process has seen it', () => {
     const ages = new Ages();
@@ -50,7 +50,7 @@ describe('The age of something on a master', () => {
     const sign = (behindMs: number): Moment => {
       const used = { ...now(), machine: 'another', wallMs: Date.now() - behindMs };
       time.tick(100);
-      ages.see(memory({ lists: { list: knownList({ used }) } }), '');
+      ages.see(memory({ lists: { list: knownList({ used }) } }), '', 0);
       time.tick(50);
       return used;
     };
@@ -58,6 +58,18 @@ describe('The age of something on a master', () => {
     expect(ages.mostMs(sign(0))).to.equal(150);
     expect(ages.mostMs(sign(60_000))).to.equal(200);
     expect(ages.mostMs(sign(-60_000))).to.equal(50);
+  });
+
+  it("is, for a sign, what the master's clock says, unless this process has seen that it came later", () => {
+    const ages = new Ages();
+    const ageOf = (uptimeMs: number): number => {
+      const used = { machine: 'another', uptimeMs, wallMs: 0 };
+      ages.see(memory({ lists: { list: knownList({ used, seen: { sign: uptimeMs, atMs: 1_000 } }) } }), '', 91_000);
+      time.tick(100);
+      return ages.ms(used);
+    };
+
+    expect([ageOf(1), ageOf(2)]).to.deep.equal([90_100, 200]);
   });
 
   it('does not go back when an older record is read', () => {

@@ -14,7 +14,7 @@ describe('The record of a master', () => {
     const records = new Records(listOf('A'), [master], false);
     const reached = await records.read({
       ...{ master, server: readServerInfo('run_id:run\r\n', 1, null), sinceMs: 0 },
-      ...{ ask: async () => ['2', JSON.stringify(present), null, null, null, null, null] },
+      ...{ ask: async () => [91_000, '2', JSON.stringify(present), null, null, null, null, null] },
       signal: new AbortController().signal,
     });
     return records.witness(reached);
@@ -32,9 +32,9 @@ describe('The record of a master', () => {
     expect(Object.keys((await read(memory({ lists }))).memory.lists)).to.deep.equal([OWN]);
   });
 
-  it('counts for how long others have seen the sign of another machine, but not a former sign', async () => {
-    const quiet = { ms: 0, ...earlier(90_000), sign: 2 };
-    const seen = (uptimeMs: number) => knownList({ used: { machine: 'another', uptimeMs, wallMs: 0 }, quiet });
+  it("counts the age of another machine's sign by the master's clock, but not that of a former sign", async () => {
+    const seen = (uptimeMs: number) =>
+      knownList({ used: { machine: 'another', uptimeMs, wallMs: 0 }, seen: { sign: 2, atMs: 1_000 } });
     const { memory: present } = await read(memory({ lists: { [OWN]: seen(3), [OTHER]: seen(2) } }));
 
     expect(Object.keys(present.lists)).to.deep.equal([OWN]);
