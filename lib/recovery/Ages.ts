@@ -1,10 +1,10 @@
 import { readFileSync, readlinkSync } from 'node:fs';
 import { claimIn } from '../protocol/mergeLocks';
-import { type KnownList, type Lasted, type Memory, type Moment, NEW_LIST, UNMEASURED } from '../protocol/record';
+import { type Lasted, type Memory, type Moment, NEW_LIST, UNMEASURED } from '../protocol/record';
 
 /**
- * How long things on one master have lasted, at the least: since this process first saw them, and as others have noted. Only the
- * age of a sign may come from the master's clock, which also ends the locks behind that sign.
+ * How long things on one master have lasted, at the least: since this process first saw them, and as others have noted. The master's
+ * clock tells only the age of a sign. It also ends the locks behind that sign.
  */
 export class Ages {
   /** By the name of the thing: for how long it had lasted at a moment of this process, and when it was last missing. */
@@ -15,9 +15,9 @@ export class Ages {
   see({ life, lasted, lists }: Memory, claim: string, clockMs: number): void {
     const noted = Object.values(lists).flatMap(({ used, uses }) => [used, uses]);
     const things = new Map<string, Lasted>([
-      [life, lasted],
       [claim, { ...UNMEASURED, ...claimIn(claim)?.at }],
       ...noted.map((one): [string, Lasted] => [JSON.stringify(one), { ms: 0, ...one }]),
+      [life, lasted],
     ]);
     const atMs = performance.now();
     for (const name of this.#seen.keys()) if (!things.has(name)) this.#seen.delete(name);
@@ -25,7 +25,9 @@ export class Ages {
       const { used, seen } = Object.values(lists).find((one) => JSON.stringify(one.used) === name) ?? NEW_LIST;
       const missedMs = this.#seen.get(name)?.missedMs ?? this.#readMs;
       const toldMs = seen.sign === used.uptimeMs ? Math.min(clockMs - seen.atMs, atMs - missedMs) : 0;
-      const ms = Math.max(this.ms(name), lasted.ms + (passedSince(lasted) ?? 0), toldMs);
+      // A master remembers for a list only by a sign of this life.
+      const signs = Object.values(lists).map((one) => (name === life && one.state === 'known' ? this.ms(one.used) : 0));
+      const ms = Math.max(this.ms(name), lasted.ms + (passedSince(lasted) ?? 0), toldMs, ...signs);
       this.#seen.set(name, { ms, atMs, missedMs });
     }
     this.#readMs = atMs;
@@ -38,11 +40,6 @@ export class Ages {
   mostMs(moment: Moment): number {
     const sinceMissedMs = performance.now() - (this.#seen.get(JSON.stringify(moment))?.missedMs ?? -Infinity);
     return Math.max(this.ms(moment), passedSince(moment) ?? Math.min(sinceMissedMs, Date.now() - moment.wallMs));
-  }
-
-  /** For how long a list has been in use, in ms. That was noted no later than its last sign. */
-  usedMs({ uses, used }: KnownList): number {
-    return Math.max(this.ms(uses), uses.ms + this.ms(used));
   }
 
   /** In ms; 0 for what this process has not seen. */

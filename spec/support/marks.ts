@@ -1,5 +1,5 @@
 import { MARKER } from '../../lib/master/Script';
-import { fieldOf, memoryIn, type Memory } from '../../lib/protocol/record';
+import { fieldOf, memoryIn, type KnownList, type Memory } from '../../lib/protocol/record';
 import type { Master } from './Master';
 
 type Marked = Pick<Master, 'command'>;
@@ -48,4 +48,14 @@ export async function rewrite(master: Marked, change: (memory: Memory) => Memory
   const memory = await memoryOf(master);
   if (memory === null) throw new Error('the master has no record');
   await master.command('HSET', MARKER, 'memory', JSON.stringify(change(memory)));
+}
+
+/** By the clock of a master, all signs came so many ms earlier. */
+export function ageSigns(master: Marked, ms: number): Promise<void> {
+  return rewrite(master, ({ lists, ...memory }) => {
+    const older = Object.entries(lists).map(([id, one]): [string, KnownList] => {
+      return [id, { ...one, seen: { sign: one.used.uptimeMs, atMs: one.seen.atMs - ms } }];
+    });
+    return { ...memory, lists: Object.fromEntries(older) };
+  });
 }

@@ -3,8 +3,7 @@ import type { RedisLock } from '../../../lib';
 import { MARKER } from '../../../lib/master/Script';
 import { fieldOf, type KnownList } from '../../../lib/protocol/record';
 import { addressesOf, UNHURRIED, useLocks } from '../../integration/lock/locks';
-import { listsOf, rewrite } from '../../support/marks';
-import type { RedisServer } from '../../support/RedisServer';
+import { ageSigns, listsOf, rewrite } from '../../support/marks';
 import { until } from '../../support/until';
 import { attempt, cut, isReady, openSettled, serverAt, statesOf, useRoads, useServers } from './setup';
 
@@ -49,15 +48,6 @@ describe('Where other machines have used ABC, and then ABD', () => {
       });
     }
   }
-
-  /** By the clock of a master, all signs came so many ms earlier. */
-  const passOn = (server: RedisServer, ms: number): Promise<void> =>
-    rewrite(server, ({ lists, ...memory }) => {
-      const older = Object.entries(lists).map(([id, one]): [string, KnownList] => {
-        return [id, { ...one, seen: { sign: one.used.uptimeMs, atMs: one.seen.atMs - ms } }];
-      });
-      return { ...memory, lists: Object.fromEntries(older) };
-    });
 
   async function attemptWithoutB(lock: RedisLock): Promise<unknown> {
     cut(roads.slice(1, 2));
@@ -117,10 +107,24 @@ describe('Where other machines have used ABC, and then ABD', () => {
   it('C waits like a new master when it comes back long after its last use', async () => {
     await use([10, 2], [0.5, 0]);
     await endABC();
-    await passOn(serverAt(servers, 2), 2 * GUARD_MS);
+    await ageSigns(serverAt(servers, 2), 2 * GUARD_MS);
     const lock = await openABC();
 
     await until(() => statesOf(lock).join() === 'ready,ready,quarantined', 'C waits for the end of ABD');
+  });
+
+  it('masters that were restarted shortly before ABC paused vote at once when it is back after a guard', async () => {
+    await use([10, 2], [0, 2]);
+    for (const server of servers) {
+      await rewrite(server, ({ lasted, ...memory }) => ({
+        ...memory,
+        began: 'lost',
+        lasted: { ...lasted, machine: 'another' },
+      }));
+      await ageSigns(server, 2 * GUARD_MS);
+    }
+
+    expect(statesOf(await openABC())).to.eql(['ready', 'ready', 'ready']);
   });
 
   it('ABD does not become the earlier list while the processes of ABC stand still', async () => {

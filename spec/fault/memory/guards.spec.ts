@@ -1,7 +1,12 @@
 import { expect } from 'chai';
+import { MARKER } from '../../../lib/master/Script';
+import { fieldOf } from '../../../lib/protocol/record';
 import { useLocks } from '../../integration/lock/locks';
+import { ageSigns, listsOf, memoryOf } from '../../support/marks';
 import { until } from '../../support/until';
 import { acquireWithout, attempt, LONG, openSettled, serverAt, statesOf, useServers } from './setup';
+
+const SHORT_MS = 5_000;
 
 describe('The restart_guard of the first process', function () {
   this.timeout(300_000);
@@ -25,5 +30,36 @@ describe('The restart_guard of the first process', function () {
 
     expect(await attempt(next, 'job')).to.equal('NO_QUORUM');
     expect(lease.isValid()).to.equal(true);
+  });
+
+  it('sets the pace of signs, also for a process with a longer one', async () => {
+    const first = await openSettled(locks, servers, { restart_guard: SHORT_MS });
+    await openSettled(locks, servers, { restart_guard: LONG });
+    await first.close(null);
+    const signs = new Set<number | undefined>();
+
+    // By its own guard, the process would need 50 s for them, and the list would seem unused while its locks are held.
+    const count = async (): Promise<number> =>
+      signs.add(Object.values((await memoryOf(serverAt(servers, 0)))?.lists ?? {})[0]?.used.uptimeMs).size;
+    await until(async () => (await count()) > 11, 'eleven signs', 45_000);
+  });
+
+  it('can be raised by the operator: then the list is in use for as long as its longer locks', async () => {
+    const first = await openSettled(locks, servers, { restart_guard: SHORT_MS });
+    const [id = ''] = await listsOf(serverAt(servers, 0));
+    for (const server of servers) await server.command('HSET', MARKER, `guard${fieldOf(id)}`, 10 * LONG);
+    const holder = await openSettled(locks, servers, { restart_guard: 10 * LONG });
+    await holder.acquireLock(null, 'job', 10 * LONG);
+    await until(async () => (await serverAt(servers, 1).command('EXISTS', 'job')) === 1, 'B has the lock');
+    const token = String(await serverAt(servers, 1).command('GET', 'job'));
+    await Promise.all([first.close(null), holder.close(null)]);
+    // The holder had A and B, and has stood still for twice the former guard.
+    await serverAt(servers, 1).command('SET', 'job', token, 'PX', 10 * LONG);
+    await serverAt(servers, 2).command('DEL', 'job');
+    for (const server of servers) await ageSigns(server, 2 * SHORT_MS);
+    await serverAt(servers, 0).restartEmpty();
+    const next = await openSettled(locks, servers, { restart_guard: 10 * LONG });
+
+    expect(await attempt(next, 'job')).to.equal(false);
   });
 });

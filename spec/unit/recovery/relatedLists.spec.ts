@@ -28,6 +28,11 @@ describe('Two lists of masters', () => {
     }
   });
 
+  it('both stay after a guard, also where the other one is of commit 481c692, which notes no time', () => {
+    const stay = (settled: readonly string[]): unknown => seen('ABD', 'ABC', settled).map(({ isStaying }) => isStaying);
+    expect([[], [OTHER], [OWN, OTHER], [OWN]].map(stay)).to.deep.equal([[false], [false], [true], [true]]);
+  });
+
   it('are related also where one has other names for the masters', () => {
     const all = ['A', 'B', 'C'].map((name) => witness(name, { lists: { [OTHER]: 'abc' } }));
     expect(relatedLists(listOf('ABC'), all).map(({ id }) => id)).to.deep.equal([OTHER]);
