@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { ServerInfo } from '../master/ServerInfo';
+import { isDurable, type ServerInfo } from '../master/ServerInfo';
 import { type KnownList, type Memory, NEW_LIST, NEW_MEMORY, UNMEASURED } from '../protocol/record';
 import { now } from './Ages';
 import type { MasterList } from './MasterList';
@@ -8,11 +8,6 @@ import type { MasterList } from './MasterList';
 
 /** How many addresses of a server are remembered. Processes may reach it by several. */
 const MOST_ADDRESSES = 4;
-
-/** Whether a server keeps all writes over a restart, by its own words. */
-export function isDurable({ isAppending, hasReplicas, promotedFrom }: ServerInfo): boolean {
-  return isAppending && !hasReplicas && promotedFrom === '';
-}
 
 /** Whether a memory is of this run of the server. Within one run the server may have been a replica for a while. */
 export function isOfRun({ run, promotedFrom }: Memory, server: Pick<ServerInfo, 'runId' | 'promotedFrom'>): boolean {
@@ -62,14 +57,13 @@ function isSuccessor({ run, promotedFrom, addresses, hadReplicas }: Memory, serv
  */
 export function signed(
   memory: Memory,
-  list: MasterList,
+  { id: whole, masters, guardMs }: MasterList,
   id: string,
   { address, hasReplicas, history }: ServerInfo,
   change: Partial<KnownList>,
 ): Memory {
   const addresses = [...new Set([...memory.addresses, address])].filter((one) => one !== '').slice(0, MOST_ADDRESSES);
-  const { masters, guardMs } = list;
-  const known = memory.lists[id] ?? { ...NEW_LIST, size: masters.length, guardMs, isPart: id !== list.id };
+  const known = memory.lists[id] ?? { ...NEW_LIST, size: masters.length, guardMs, isPart: id !== whole };
   const lists = { ...memory.lists, [id]: { ...known, masters, used: now(), isOver: false, ...change } };
   return { ...memory, history, addresses, hadReplicas: memory.hadReplicas || hasReplicas, lists };
 }

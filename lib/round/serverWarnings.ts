@@ -1,7 +1,6 @@
 import { tagOf } from '../config/MasterEndpoint';
 import type { Master } from '../master/Master';
-import type { ServerInfo } from '../master/ServerInfo';
-import { isDurable } from '../recovery/lives';
+import { isDurable, type ServerInfo } from '../master/ServerInfo';
 
 /**
  * Tells an operator what to know of the server behind a master, once for each cause.

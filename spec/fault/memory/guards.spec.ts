@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { MARKER } from '../../../lib/master/Script';
-import { fieldOf } from '../../../lib/protocol/record';
+import { fieldOf, type KnownList } from '../../../lib/protocol/record';
 import { useLocks } from '../../integration/lock/locks';
-import { ageSigns, listsOf, memoryOf } from '../../support/marks';
+import { ageSigns, listsOf, memoryOf, rewrite } from '../../support/marks';
 import { until } from '../../support/until';
 import { acquireWithout, attempt, LONG, openSettled, serverAt, statesOf, useServers } from './setup';
 
@@ -44,6 +44,15 @@ describe('The restart_guard of the first process', function () {
     await until(async () => (await count()) > 11, 'eleven signs', 45_000);
   });
 
+  it('may pass while a process stands still: its next calls get their locks all the same', async () => {
+    const lock = await openSettled(locks, servers, { restart_guard: 1_000 });
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_500);
+    const results: unknown[] = [];
+    for (const key of ['a', 'b', 'c', 'd']) results.push(await attempt(lock, key));
+
+    expect(results).to.eql([true, true, true, true]);
+  });
+
   it('can be raised by the operator: then the list is in use for as long as its longer locks', async () => {
     const first = await openSettled(locks, servers, { restart_guard: SHORT_MS });
     const [id = ''] = await listsOf(serverAt(servers, 0));
@@ -56,7 +65,14 @@ describe('The restart_guard of the first process', function () {
     // The holder had A and B, and has stood still for twice the former guard.
     await serverAt(servers, 1).command('SET', 'job', token, 'PX', 10 * LONG);
     await serverAt(servers, 2).command('DEL', 'job');
-    for (const server of servers) await ageSigns(server, 2 * SHORT_MS);
+    expect((await memoryOf(serverAt(servers, 1)))?.lists[id]?.guardMs, 'for other lists').to.equal(10 * LONG);
+    for (const server of servers) {
+      await ageSigns(server, 2 * SHORT_MS);
+      // Commit 481c692 leaves the guard in the entry as it is.
+      await rewrite(server, ({ lists, ...memory }) => {
+        return { ...memory, lists: { [id]: { ...(lists[id] as KnownList), guardMs: SHORT_MS } } };
+      });
+    }
     await serverAt(servers, 0).restartEmpty();
     const next = await openSettled(locks, servers, { restart_guard: 10 * LONG });
 

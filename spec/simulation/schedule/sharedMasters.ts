@@ -22,6 +22,17 @@ export const SHARED_MASTERS: Readonly<Record<string, Schedule>> = {
       later(600, acquire(1)),
     ],
   }),
+  'a process stands still until its list has ended, and then gets a lock that the next list holds': schedule({
+    applications: [PLAIN, NEXT],
+    steps: [
+      { afterMs: 1000, kind: 'stop', client: 0, ms: 100_000 },
+      { afterMs: 0, kind: 'start', client: 1, application: 1 },
+      { afterMs: 5000, kind: 'cut', client: 1, master: 1, ms: 110_000 },
+      later(90_000, acquire(1)),
+      later(1000, acquire(0)),
+      { afterMs: 10_000, kind: 'end-faults', master: 0 },
+    ],
+  }),
   'all masters restart from a snapshot, and a new spelling takes them for masters that have lost nothing': schedule({
     applications: [PLAIN, PLAIN, NAMED],
     steps: [

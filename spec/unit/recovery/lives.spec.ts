@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import { readServerInfo, type ServerInfo } from '../../../lib/master/ServerInfo';
+import { isDurable, readServerInfo, type ServerInfo } from '../../../lib/master/ServerInfo';
 import type { KnownList, Memory } from '../../../lib/protocol/record';
-import { begun, isDurable, isOfRun, signed } from '../../../lib/recovery/lives';
+import { begun, isOfRun, signed } from '../../../lib/recovery/lives';
 import { knownList, listOf, memory, OWN } from './memories';
 
 const LIST = listOf('ABC');
