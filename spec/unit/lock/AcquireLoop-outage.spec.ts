@@ -25,7 +25,13 @@ describe('A caller during an outage', () => {
       asked += 1;
       return { kind: 'no-quorum', answers: [] };
     };
-    const masterSet = { masters: [], quorum: 2, outage, rounds: { acquire, leave: () => {} } } as unknown as MasterSet;
+    const masterSet = {
+      masters: [],
+      quorum: 2,
+      outage,
+      rounds: { acquire, leave: () => {} },
+      catchUp: () => null,
+    } as unknown as MasterSet;
     const session = {
       ...{ options, masterSet, queues, semaphore: new RoundSemaphore() },
       ...{ listener: new ReleaseListener(masterSet, options, queues), undecided: () => new Error('over') },
