@@ -103,16 +103,16 @@ describeOnMasters('A lock', (bench) => {
   it('does not affect the next holder when it is released after its ttl', async () => {
     const [one, other] = [await open(), await open()];
     await one.acquireLock('123', 'key', 50, LONG);
-    const ended = new Set(await valuesOn(bench.living, 'key'));
     await other.acquireLock('123', 'key', LONG, LONG);
     const before = await valuesOn(bench.living, 'key');
     await one.releaseLock('123', 'key');
 
     expect(await one.tryAcquireLock('123', 'key', LONG)).to.equal(false);
-    // On a minority, the first lock may expire only now, and that master refused the other lock.
+    // A minority may still have had the first lock, or an attempt that was given back.
+    const token = before.find((value) => 2 * before.filter((same) => same === value).length > before.length);
+    expect(token, 'the lock of the next holder').to.be.a('string');
     for (const [index, value] of (await valuesOn(bench.living, 'key')).entries()) {
-      const former = before[index];
-      if (former !== null && !ended.has(former)) expect(value).to.equal(former);
+      if (before[index] === token) expect(value).to.equal(token);
     }
   });
 
