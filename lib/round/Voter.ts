@@ -108,9 +108,11 @@ export class Voter {
       votes.cast(this.index, ABSENT);
       return Promise.resolve(true);
     }
-    let mayHaveRun = false;
+    // On a new connection, orphaned locks are deleted first, and this one may be among them by then. A single master may
+    // have lost it in a restart instead.
+    let mayHaveRun = this.master.state.kind !== 'ready' && votes.answers.length > 1;
     const isWanted = (hasPerhapsRun: boolean): boolean => {
-      mayHaveRun = hasPerhapsRun;
+      mayHaveRun ||= hasPerhapsRun;
       return true;
     };
     const refuse = (error: MasterError): boolean => {

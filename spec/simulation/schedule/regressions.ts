@@ -244,6 +244,18 @@ export const REGRESSIONS: Readonly<Record<string, Schedule>> = {
       { afterMs: 0, kind: 'crash', client: 0 },
     ],
   },
+  'a release that waited for a new connection called a lock lost that its process had deleted as an orphan': {
+    seed: -997968612,
+    masters: 3,
+    clients: 2,
+    latencyMs: 5,
+    steps: [
+      { afterMs: 0, kind: 'acquire', client: 1, keys: ['a', 'b'], ttlMs: 1100, timeoutMs: 0, ...plain(5) },
+      { afterMs: 0, kind: 'reset', client: 1, master: 2 },
+      { afterMs: 1, kind: 'release', nth: 0 },
+      { afterMs: 10, kind: 'reset', client: 1, master: 0 },
+    ],
+  },
 };
 
 function wanted(lockKind: 'reader' | 'exclusive') {
