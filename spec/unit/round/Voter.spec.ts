@@ -35,6 +35,7 @@ describe('Voter', () => {
   function voter(reply: () => Promise<unknown>): Voter {
     const master = {
       address: 'm:1',
+      state: { kind: 'ready' },
       addOrphan: ({ token, keys }: OrphanedLock, ttlMs: number, hasRun: boolean) =>
         orphans.push([{ token, keys }, ttlMs, hasRun]),
       readmit: (error: MasterError) => readmitted.push(error),
