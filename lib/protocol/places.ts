@@ -1,5 +1,6 @@
+import { CLOCK_MS } from './clock';
 import { LAST_PLACE, PLACE, QUEUE_OF } from './lockKind';
-import { CLOCK_MS, KEPT, SECRET_LENGTH } from './lockValue';
+import { KEPT, SECRET_LENGTH } from './lockValue';
 
 /** A master looks at so many places of a semaphore at most for the first one that ends. There may be a thousand. */
 const MOST_LOOKED_AT = 50;

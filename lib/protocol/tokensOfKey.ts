@@ -1,5 +1,6 @@
+import { CLOCK_MS } from './clock';
 import { KIND_OF } from './lockKind';
-import { CLOCK_MS, HEAD_LENGTH, IS_TOKEN, SECRET_LENGTH } from './lockValue';
+import { HEAD_LENGTH, IS_TOKEN, SECRET_LENGTH } from './lockValue';
 
 /** The length of the end of one of several tokens, by the master's clock in ms. */
 const END_LENGTH = 13;
