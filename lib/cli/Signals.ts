@@ -18,6 +18,8 @@ export class Signals {
   readonly watchdog = new Watchdog();
   /** Null before the start of the command, and after its end. */
   work: Work | null = null;
+  /** Called for SIGCONT. The listener is there before the command starts, or a signal right after that start would be lost. */
+  onContinued: (() => void) | null = null;
   /** Whether SIGTERM has come. It reaches the command a moment later, or has reached it before. */
   isTerminated = false;
   readonly #underway = new Set<NodeJS.Signals>();
@@ -26,6 +28,7 @@ export class Signals {
     const { isAtTerminal } = this.watchdog;
     // At a terminal, Ctrl+Z stops this process and the command. Elsewhere it would stop this process and its renewals alone.
     if (!isAtTerminal) process.on('SIGTSTP', () => {});
+    process.on('SIGCONT', () => this.onContinued?.());
     // The size of the terminal has changed. It ends some web servers.
     process.on('SIGWINCH', () => this.work?.pass('SIGWINCH'));
     // Without a terminal, `nohup` may have started the program that has started this one, and Node forgets that it had to

@@ -1,5 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect } from 'chai';
 import { until } from '../../support/until';
 import { useMasters } from '../lock/locks';
@@ -12,6 +14,17 @@ const SERVER = `
   process.on('SIGTERM', () => note('TERM')).once('SIGTERM', () => setTimeout(() => process.exit(3), 1_000));
   setInterval(() => {}, 1_000);
   note('begin');`;
+
+/** As on a busy machine, where the command runs for a while before the process that has started it goes on. */
+const SLOW_START = `
+  const [fs, processes] = [require('fs'), require('child_process')];
+  const { spawn } = processes;
+  processes.spawn = (file, args, options) => {
+    const child = spawn(file, args, options);
+    const isCommand = args.join().includes('echo begin');
+    while (isCommand && !fs.existsSync('signalled')) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
+    return child;
+  };`;
 
 describe('The command redlock treats signals as people expect', function () {
   this.timeout(300_000);
@@ -73,16 +86,22 @@ describe('The command redlock treats signals as people expect', function () {
     expect(work.noted()).to.eql(['begin', 'TERM']);
   });
 
-  it('and ends a stopped command with timeout', async () => {
-    const { child, ended } = shell(
-      'exec "$@" run job -- sh -c "(kill -STOP \\$\\$; echo begin >> log); exec sleep 600"',
-    );
-    await work.begun();
-    // As `timeout` and systemd do.
-    child.kill('SIGTERM');
-    child.kill('SIGCONT');
-    expect((await ended).code).to.equal(143);
-  });
+  for (const [when, preload] of [
+    ['', ''],
+    [' right after its start', SLOW_START],
+  ] as const) {
+    it(`and ends a stopped command with timeout${when}`, async () => {
+      writeFileSync(join(work.path, 'preload.cjs'), preload);
+      const command = 'sh -c "(kill -STOP \\$\\$; echo begin >> log); exec sleep 600"';
+      const { child, ended } = shell(`exec "$1" --require ./preload.cjs "$2" run job -- ${command}`);
+      await work.begun();
+      // As `timeout` and systemd do.
+      child.kill('SIGTERM');
+      child.kill('SIGCONT');
+      writeFileSync(join(work.path, 'signalled'), '');
+      expect((await ended).code).to.equal(143);
+    });
+  }
 
   it('and passes on that the size of the terminal has changed', async () => {
     const { child, ended } = shell('exec "$@" run job -- ./work');
