@@ -11,6 +11,8 @@ export interface OrphanedLock {
   readonly isReleased: () => boolean;
   /** Whether every master has to delete it. It may have been copied to them. */
   readonly isReleasedEverywhere: () => boolean;
+  /** Tells a release that is under way that the lock was still there. */
+  readonly onDeleted: (address: string) => void;
   /** The master may have copied it from another one, which released it late. */
   readonly isCopy?: boolean;
 }
@@ -66,7 +68,7 @@ export class OrphanedLocks {
    *   its connection ends on the server's side
    */
   add(orphan: OrphanedLock, ttlMs: number, hasRun: boolean): void {
-    const { token, keys, isReleased, isReleasedEverywhere } = orphan;
+    const { token, keys } = orphan;
     const bytes = [token, ...keys].reduce((sum, text) => sum + Buffer.byteLength(text), ENTRY_BYTES);
     // While the master is unavailable, nobody asks for those that are due.
     if (this.#bytes + bytes > Math.min(this.#sweepAtBytes, this.mostBytes)) this.#sweep();
@@ -76,7 +78,7 @@ export class OrphanedLocks {
     this.#remove(known);
     const isCopy = orphan.isCopy === true && known?.isCopy !== false;
     ttlMs = Math.max(known?.ttlMs ?? 0, ttlMs);
-    this.#entries.set(token, { token, keys, isReleased, isReleasedEverywhere, isCopy, ttlMs, endsMs, bytes });
+    this.#entries.set(token, { ...orphan, isCopy, ttlMs, endsMs, bytes });
     this.#bytes += bytes;
   }
 

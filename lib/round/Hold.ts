@@ -34,6 +34,8 @@ export class Hold {
   readonly #copies: Copy[];
   /** The masters on which another lease may hold the lock on, by their index; null where it was not handed over. */
   #handedOverOn: ReadonlySet<number> | null = null;
+  /** The addresses of the masters on which it was deleted as an orphan; null for none. */
+  #reclaimedOn: Set<string> | null = null;
   #pending: number;
   readonly #onSettled: (() => void)[] = [];
 
@@ -124,11 +126,17 @@ export class Hold {
   }
 
   /** Says whether one master has to delete the lock, and whether every master has to. */
-  releasedOn(index: number): Pick<OrphanedLock, 'isReleased' | 'isReleasedEverywhere'> {
+  releasedOn(index: number): Pick<OrphanedLock, 'isReleased' | 'isReleasedEverywhere' | 'onDeleted'> {
     return {
       isReleased: () => this.#isReleased && this.#handedOverOn?.has(index) !== true,
       isReleasedEverywhere: () => this.#isReleased && this.#handedOverOn === null,
+      onDeleted: (address) => void (this.#reclaimedOn ??= new Set()).add(address),
     };
+  }
+
+  /** A new connection deletes orphaned locks first. A release that has waited for it then finds nothing. */
+  wasReclaimedOn(address: string): boolean {
+    return this.#reclaimedOn?.has(address) === true;
   }
 
   /** Resolves when no command that writes the lock is under way. Every master answers in bounded time. */

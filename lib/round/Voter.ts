@@ -108,11 +108,9 @@ export class Voter {
       votes.cast(this.index, ABSENT);
       return Promise.resolve(true);
     }
-    // On a new connection, orphaned locks are deleted first, and this one may be among them by then. A single master may
-    // have lost it in a restart instead.
-    let mayHaveRun = this.master.state.kind !== 'ready' && votes.answers.length > 1;
+    let mayHaveRun = false;
     const isWanted = (hasPerhapsRun: boolean): boolean => {
-      mayHaveRun ||= hasPerhapsRun;
+      mayHaveRun = hasPerhapsRun;
       return true;
     };
     const refuse = (error: MasterError): boolean => {
@@ -125,7 +123,7 @@ export class Voter {
     return this.master.run(RELEASE.sha, numKeys, args, isWanted).then((sent) => {
       const reply = releaseReply(address, request, sent);
       if (reply.kind === 'none') return refuse(reply.error);
-      const isDeleted = reply.count === numKeys || (reply.count === 0 && mayHaveRun);
+      const isDeleted = reply.count === numKeys || (reply.count === 0 && (mayHaveRun || hold.wasReclaimedOn(address)));
       const wasHeld = hold.copyOn(this.index) === 'held';
       votes.cast(this.index, isDeleted ? GRANTED : wasHeld ? GONE : ABSENT);
       return isDeleted || !wasHeld;

@@ -112,6 +112,21 @@ describe('The release of a lease while masters fail', () => {
     expect((await lease.release()).kind).to.equal('lost');
   });
 
+  it('is reported as lost, too, where it waits for new connections', async () => {
+    const lock = await open();
+    const lease = await acquireEverywhere(lock);
+    await Promise.all(masters.map((master) => master.command('DEL', 'key')));
+    for (const proxy of proxies) {
+      proxy.hold();
+      proxy.cut();
+    }
+    await until(() => [0, 1, 2].every((index) => isAway(lock, index)), 'the connections have ended');
+    const releasing = lease.release();
+    for (const proxy of proxies) proxy.release();
+
+    expect((await releasing).kind).to.equal('lost');
+  });
+
   it('with keepFor leaves nothing of a lock that was lost', async () => {
     const lock = await open();
     const lease = await acquireEverywhere(lock);

@@ -19,6 +19,7 @@ describe('OrphanedLocks', () => {
     keys,
     isReleased: () => true,
     isReleasedEverywhere: () => true,
+    onDeleted: () => {},
   });
   const settle = (orphans: OrphanedLocks, token: string): void => {
     for (const one of orphans.due(10)) if (one.token === token) orphans.settle(one);

@@ -20,7 +20,6 @@ type Behaviour = 'granting' | 'taken' | 'contended' | 'dead' | 'cut' | 'hung';
 
 /** A master with a given behaviour. It records its requests. */
 class ScriptedMaster {
-  readonly state = { kind: 'ready' };
   readonly asked: { readonly command: Command; readonly token: string; readonly isWanted: () => boolean }[] = [];
   readonly tokens = new Set<string>();
   readonly orphans: string[] = [];

@@ -22,22 +22,19 @@ describe('Voter', () => {
   let readmitted: MasterError[];
   let votes: Votes;
   let hold: Hold;
-  let state: { readonly kind: string };
 
   beforeEach(() => {
     asked = [];
     orphans = [];
     readmitted = [];
-    state = { kind: 'ready' };
     votes = new Votes(['m:0', 'm:1'], 2, quorumOfGrants);
     hold = new Hold(['key'], 'token', [], TTL_MS, 2, 'pending');
   });
 
-  /** One of the masters, which answers everything with `reply`. */
-  function voter(reply: () => Promise<unknown>, index = 1): Voter {
+  /** The second of two masters, which answers everything with `reply`. */
+  function voter(reply: () => Promise<unknown>): Voter {
     const master = {
       address: 'm:1',
-      state,
       addOrphan: ({ token, keys }: OrphanedLock, ttlMs: number, hasRun: boolean) =>
         orphans.push([{ token, keys }, ttlMs, hasRun]),
       readmit: (error: MasterError) => readmitted.push(error),
@@ -47,24 +44,18 @@ describe('Voter', () => {
         return reply();
       },
     };
-    return new Voter(index, master as unknown as Master);
+    return new Voter(1, master as unknown as Master);
   }
 
   const acquire = (reply: () => Promise<unknown>): Promise<boolean> => {
     const request = { keys: ['key'], token: 'token', ttlMs: TTL_MS, number: null, ticket: null };
     return voter(reply).acquire({ votes, hold, request, args: ACQUIRE_ARGS, proposal: null });
   };
-  const release = (reply: () => Promise<unknown>, addresses = ['m:0', 'm:1']): Promise<boolean> => {
-    votes = new Votes(addresses, addresses.length, quorumWithout);
+  const release = (reply: () => Promise<unknown>): Promise<boolean> => {
+    votes = new Votes(['m:0', 'm:1'], 2, quorumWithout);
     const { keys, token, formerTokens } = hold;
     const request = { keys, token, formerTokens, ticket: null, queueing: 'leave' as const };
-    return voter(reply, addresses.length - 1).release({
-      votes,
-      hold,
-      request,
-      args: [...keys, ...releaseArguments(request)],
-      only: null,
-    });
+    return voter(reply).release({ votes, hold, request, args: [...keys, ...releaseArguments(request)], only: null });
   };
   const voteOf = (index: number): Vote | null | undefined => votes.answers[index]?.vote;
   const refusing = (error: MasterError) => (): Promise<never> => Promise.reject(error);
@@ -179,18 +170,6 @@ describe('Voter', () => {
     expect(await release(reply)).to.equal(true);
     expect(voteOf(1)).to.eql({ kind: 'granted' });
   });
-
-  for (const [addresses, kind] of [
-    [['m:0', 'm:1'], 'granted'],
-    [['m:0'], 'taken'],
-  ] as const) {
-    it(`votes "${kind}" when a release finds nothing on a new connection, with ${addresses.length} master(s)`, async () => {
-      state = { kind: 'unavailable' };
-      hold.record(addresses.length - 1, 'held');
-      await release(() => Promise.resolve(0), [...addresses]);
-      expect(voteOf(addresses.length - 1)?.kind).to.equal(kind);
-    });
-  }
 
   it('sends every former token with a release, and records an orphaned lock for each after a refusal', async () => {
     hold = new Hold(['key'], 'token', ['first', 'second'], TTL_MS, 2, 'held');
