@@ -44,15 +44,6 @@ describe('The restart_guard of the first process', function () {
     await until(async () => (await count()) > 11, 'eleven signs', 45_000);
   });
 
-  it('may pass while a process stands still: its next calls get their locks all the same', async () => {
-    const lock = await openSettled(locks, servers, { restart_guard: 1_000 });
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2_500);
-    const results: unknown[] = [];
-    for (const key of ['a', 'b', 'c', 'd']) results.push(await attempt(lock, key));
-
-    expect(results).to.eql([true, true, true, true]);
-  });
-
   it('can be raised by the operator: then the list is in use for as long as its longer locks', async () => {
     const first = await openSettled(locks, servers, { restart_guard: SHORT_MS });
     const [id = ''] = await listsOf(serverAt(servers, 0));

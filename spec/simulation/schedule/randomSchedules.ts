@@ -3,6 +3,7 @@ import { clusterFaults, clusters } from './clusterSteps';
 import { SHARED } from './mixes';
 import { queues } from './queues';
 import type { Schedule } from './Schedule';
+import { standstills } from './standstills';
 import {
   CLIENTS,
   clientActions,
@@ -72,6 +73,7 @@ const MIXES = {
   'readers and semaphores': sharing,
   queues,
   ...SHARED,
+  standstills,
   'busy cluster': busyCluster,
 };
 

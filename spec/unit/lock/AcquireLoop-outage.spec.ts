@@ -30,7 +30,7 @@ describe('A caller during an outage', () => {
       quorum: 2,
       outage,
       rounds: { acquire, leave: () => {} },
-      catchUp: () => null,
+      noteStandstill: () => false,
     } as unknown as MasterSet;
     const session = {
       ...{ options, masterSet, queues, semaphore: new RoundSemaphore() },

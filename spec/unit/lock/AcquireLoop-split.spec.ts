@@ -33,7 +33,12 @@ describe('A caller that gives way to another after split votes', () => {
       await pause(ROUND_MS);
       return { kind: 'taken', answers: [], gaveWayTo: 'other' };
     };
-    const masterSet = { masters: [], quorum: 1, rounds: { acquire: acquireOnce } } as unknown as MasterSet;
+    const masterSet = {
+      masters: [],
+      quorum: 1,
+      rounds: { acquire: acquireOnce },
+      noteStandstill: () => false,
+    } as unknown as MasterSet;
     const session = {
       ...{ options, masterSet, queues, semaphore: new RoundSemaphore() },
       listener: new ReleaseListener(masterSet, options, queues),

@@ -1,22 +1,30 @@
 import { expect } from 'chai';
+import sinon from 'sinon';
 import type { Master } from '../../../lib/master/Master';
 import { readServerInfo } from '../../../lib/master/ServerInfo';
 import type { Memory } from '../../../lib/protocol/record';
 import { now } from '../../../lib/recovery/Ages';
 import type { Witness } from '../../../lib/recovery/MasterList';
-import { Records } from '../../../lib/recovery/Records';
+import { type Reached, Records } from '../../../lib/recovery/Records';
 import { knownList, listOf, memory, OTHER, OWN } from './memories';
 
 describe('The record of a master', () => {
-  /** What a process makes of it. */
-  const read = async (present: Memory): Promise<Witness> => {
-    const master = { address: 'a:1' } as Master;
+  afterEach(() => sinon.restore());
+
+  const reach = async (present: Memory): Promise<readonly [Records, Reached, sinon.SinonStub]> => {
+    const ask = sinon.stub().resolves([91_000, '2', JSON.stringify(present), null, null, null, null, null]);
+    const master = { address: 'a:1', state: { kind: 'ready' } } as Master;
     const records = new Records(listOf('A'), [master], false);
     const reached = await records.read({
       ...{ master, server: readServerInfo('run_id:run\r\n', 1, null), sinceMs: 0 },
-      ...{ ask: async () => [91_000, '2', JSON.stringify(present), null, null, null, null, null] },
+      ask,
       signal: new AbortController().signal,
     });
+    return [records, reached, ask];
+  };
+  /** What a process makes of it. */
+  const read = async (present: Memory): Promise<Witness> => {
+    const [records, reached] = await reach(present);
     return records.witness(reached);
   };
   const earlier = (ms: number): ReturnType<typeof now> => {
@@ -39,6 +47,23 @@ describe('The record of a master', () => {
 
     expect(Object.keys(present.lists)).to.deep.equal([OWN]);
   });
+
+  for (const [passedMs, writes] of [
+    [10_000, 1],
+    [90_000, 0],
+  ] as const) {
+    it(`gets ${writes} signs from a process that has stood still for ${passedMs} ms since it was read`, async () => {
+      const [records, reached, ask] = await reach(
+        memory({ lists: { [OWN]: knownList({ state: 'known', used: now() }) } }),
+      );
+      ask.resetHistory();
+      const laterMs = performance.now() + passedMs;
+      sinon.stub(performance, 'now').returns(laterMs);
+      await records.sign(reached, OWN);
+
+      expect(ask.callCount).to.equal(writes);
+    });
+  }
 
   it('says nothing of the last sign of a list whose entry may be a copy', async () => {
     const used = earlier(1_000);

@@ -1,0 +1,43 @@
+import fc from 'fast-check';
+import { PLAIN } from './Application';
+import type { Schedule, Step } from './Schedule';
+
+/** After so long without a sign, a list has ended, in ms. */
+const ENDED_MS = 48_000;
+
+function acquireBy(client: number, timeoutMs: number): Step {
+  const request = { keys: ['a'], ttlMs: 30_000, timeoutMs, isRenewed: true, isFenced: false, heldMs: null };
+  return { afterMs: 0, kind: 'acquire', client, ...request };
+}
+
+/**
+ * A process stands still, mostly until its list has ended. The next list comes meanwhile, perhaps without a way to one of the
+ * common masters, and holds a lock. Then the first process wants it. It reaches all masters, but not at the same moment.
+ */
+export const standstills: fc.Arbitrary<Schedule> = fc
+  .record({
+    seed: fc.integer(),
+    latencyMs: fc.constantFrom(0.2, 0.2, 5, 25),
+    fromMs: fc.integer({ min: 1000, max: 5000 }),
+    stoppedMs: fc.oneof(fc.integer({ min: 42_000, max: 56_000 }), fc.constant(100_000)),
+    missed: fc.constantFrom([], [0], [1], [1]),
+    delaysMs: fc.array(fc.constantFrom(0, 0, 20, 60, 200), { minLength: 3, maxLength: 3 }),
+    ended: fc.subarray([0, 1, 2]),
+    calledMs: fc.constantFrom(0, 1, 30, 100, 400),
+    timeoutMs: fc.constantFrom(0, 2000),
+  })
+  .map(({ seed, latencyMs, fromMs, stoppedMs, missed, delaysMs, ended, calledMs, timeoutMs }): Schedule => {
+    // Otherwise the next list may see no sign for a guard on the one common master that it reaches: a stated limit.
+    const unreached = stoppedMs > ENDED_MS ? missed : [];
+    const steps: readonly Step[] = [
+      { afterMs: fromMs, kind: 'stop', client: 0, ms: stoppedMs },
+      { afterMs: 0, kind: 'start', client: 1, application: 1 },
+      ...unreached.map((master): Step => ({ afterMs: 0, kind: 'cut', client: 1, master, ms: stoppedMs + 10_000 })),
+      { ...acquireBy(1, 5000), afterMs: stoppedMs - 2000 },
+      ...ended.map((master): Step => ({ afterMs: 0, kind: 'reset', client: 0, master })),
+      ...delaysMs.map((delayMs, master): Step => ({ afterMs: 0, kind: 'slow', master, delayMs, ms: 6000 })),
+      { ...acquireBy(0, timeoutMs), afterMs: 2000 + calledMs },
+      { afterMs: 6000, kind: 'end-faults', master: 0 },
+    ];
+    return { seed, masters: 3, clients: 2, latencyMs, applications: [PLAIN, { ...PLAIN, masters: [0, 1, 5] }], steps };
+  });
