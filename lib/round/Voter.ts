@@ -191,9 +191,9 @@ export class Voter {
     if (former?.kind !== error?.kind) this.onChange(this.master);
   }
 
-  /** A master that may have lost its memory has to be admitted again. */
+  /** A master that may have lost its memory has to be admitted again. A missing answer says nothing of that. */
   #refuse(votes: Votes, error: MasterError): boolean {
-    if (error.kind === 'unadmitted') this.master.readmit(error);
+    if (error.kind === 'unadmitted' && !error.mayHaveRun) this.master.readmit(error);
     votes.cast(this.index, { kind: 'none', error });
     return false;
   }

@@ -63,6 +63,20 @@ describe('A process that has stood still for longer than the restart_guard', fun
     expect([await called, await standsOnNone(servers, 'job')]).to.eql(['CLOSED', true]);
   });
 
+  it('leaves no lock behind where it closes, and the masters take longer than a release waits', async () => {
+    const lock = await open({ node_timeout: 5_000 });
+    const lease = await lock.acquireLease(null, 'job', 10 * LONG);
+    await until(() => standsOnAll(servers, 'job'), 'every master has the lock');
+    for (const road of roads) road.delay(200);
+    standStill();
+    await until(() => !isReady(lock), 'the standstill is noticed');
+    await lease.release();
+    for (const road of roads) road.pass();
+    await lock.close(null);
+
+    expect(await standsOnNone(servers, 'job')).to.equal(true);
+  });
+
   it('releases a lock that has outlasted the standstill', async () => {
     const lock = await open();
     const lease = await lock.acquireLease(null, 'job', LONG);

@@ -65,6 +65,16 @@ describe('The record of a master', () => {
     });
   }
 
+  it('of a far master does not set the time of the last sign back', async () => {
+    const [records, reached] = await reach(memory({ lists: { [OWN]: knownList({ state: 'known', used: now() }) } }));
+    const { record } = reached;
+    await records.sign(reached, OWN);
+    const { signedMs } = records;
+    await records.sign({ ...reached, record: { ...record, time: { ...record.time, sentMs: signedMs - 500 } } }, OWN);
+
+    expect(records.signedMs).to.equal(signedMs);
+  });
+
   it('says nothing of the last sign of a list whose entry may be a copy', async () => {
     const used = earlier(1_000);
     const lists = { [OWN]: knownList({ state: 'known', used }), [OTHER]: knownList({ state: 'former', used }) };

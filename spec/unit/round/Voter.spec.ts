@@ -171,6 +171,11 @@ describe('Voter', () => {
     expect(voteOf(1)).to.eql({ kind: 'granted' });
   });
 
+  it('leaves its vote to a master that was admitted while a command waited, and has not answered in time', async () => {
+    await acquire(refusing(new MasterError('m:1', 'unadmitted', 'is read anew', true)));
+    expect(readmitted).to.eql([]);
+  });
+
   it('sends every former token with a release, and records an orphaned lock for each after a refusal', async () => {
     hold = new Hold(['key'], 'token', ['first', 'second'], TTL_MS, 2, 'held');
     const refused = new MasterError('m:1', 'out-of-memory', 'OOM');
