@@ -67,11 +67,11 @@ describe('A process that has stood still for longer than the restart_guard', fun
     const lock = await open({ node_timeout: 5_000 });
     const lease = await lock.acquireLease(null, 'job', 10 * LONG);
     await until(() => standsOnAll(servers, 'job'), 'every master has the lock');
-    for (const road of roads) road.delay(200);
+    for (const road of roads) road.delay(700);
     standStill();
     await until(() => !isReady(lock), 'the standstill is noticed');
     await lease.release();
-    for (const road of roads) road.pass();
+    for (const road of roads) road.delay(10);
     await lock.close(null);
 
     expect(await standsOnNone(servers, 'job')).to.equal(true);
