@@ -43,7 +43,8 @@ end
 /**
  * For a script that was refused one place of a semaphore: returns the number of the next free one. Where none is free,
  * returns nil, the time in ms until the first one ends, -1 where none does, and how many places another holder knows, if it
- * is another number, and the beginnings of their tokens, unless there are many places. Needs `KIND_OF`.
+ * is another number, and the beginnings of their tokens, unless there are many places. {@link KEPT} stands for these where a
+ * place is kept for a waiter. Needs `KIND_OF`.
  */
 export const FIND_PLACE = `
 ${CLOCK_MS}
@@ -57,17 +58,19 @@ local function searchPlace(key, places)
   end
   -- When the first place ends, and how many places another holder knows.
   local function soonestOf()
-    local soonest, known, holders = -1, places, ''
+    local soonest, known, holders, kept = -1, places, '', nil
     for i = 0, (places < ${MOST_LOOKED_AT} and places or ${MOST_LOOKED_AT}) - 1 do
       local left, holder = redis.call('pttl', after(i)), redis.pcall('getrange', after(i), 0, ${SECRET_LENGTH - 1})
       -- A place that is kept for a waiter will soon be held.
-      if type(holder) == 'string' and string.sub(holder, 1, ${KEPT.length}) ~= '${KEPT}' then
+      if type(holder) == 'string' and string.sub(holder, 1, ${KEPT.length}) == '${KEPT}' then
+        kept = '${KEPT}'
+      elseif type(holder) == 'string' then
         if left >= 0 and (soonest < 0 or left < soonest) then soonest = left end
         if known == places then known = placesOf(holder) or places end
         holders = holders .. string.sub(holder, 1, 4)
       end
     end
-    return soonest, known, holders
+    return soonest, known, kept or holders
   end
   -- One command for all of them.
   local function areTaken(first, last)

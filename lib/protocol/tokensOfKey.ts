@@ -1,6 +1,6 @@
 import { CLOCK_MS } from './clock';
 import { KIND_OF } from './lockKind';
-import { HEAD_LENGTH, IS_TOKEN, SECRET_LENGTH } from './lockValue';
+import { HEAD_LENGTH, IS_TOKEN, MARK_LENGTH, SECRET_LENGTH } from './lockValue';
 
 /** The length of the end of one of several tokens, by the master's clock in ms. */
 const END_LENGTH = 13;
@@ -13,6 +13,9 @@ const REMADE_MS = 10_000;
 
 /** What follows the first 8 characters of a list with an index. It is a token that has ended long ago. */
 const INDEXED = '-0000-8fff-8000-000000000000 index 2026-01-01T00:00:00Z@1000000000000';
+
+/** For scripts: the mark of `token` as a number. */
+const NUMBER_OF_TOKEN = `(tonumber(sub(token, 1, ${MARK_LENGTH}), 16) or 0)`;
 
 /**
  * A key has one token, or several: those of readers, and others since a recovery. Several have commas between them, and each
@@ -111,6 +114,7 @@ local function writeByIndex(key, others, token, endMs, ttl)
     redis.call('setrange', key, others.length, ',' .. withEnd(token, endMs))
     change('zadd', ends, endMs, token)
     change('hset', index, token, others.length + 1)
+    if not others.ownMs then change('hset', index, 'name', ${NUMBER_OF_TOKEN}) end
   end
   for _, one in ipairs(others.ours) do
     local place = others.places[one]
@@ -134,7 +138,7 @@ end
 
 -- For a list that was just written.
 local function makeIndex(key, list, ttl)
-  local ends, index, at = endsOf(key), indexOf(key), ${10 + INDEXED.length}
+  local ends, index, at, sum = endsOf(key), indexOf(key), ${10 + INDEXED.length}, 0
   redis.pcall('del', ends, index)
   -- Nothing is to stay for ever.
   local isRight = type(redis.pcall('pexpire', ends, ttl)) == 'number'
@@ -143,9 +147,10 @@ local function makeIndex(key, list, ttl)
     local token = sub(list, at, after - ${END_LENGTH + 3})
     isRight = type(redis.pcall('zadd', ends, endMs, token)) == 'number'
     redis.pcall('hset', index, token, at - 1)
+    sum = sum + ${NUMBER_OF_TOKEN}
     at = after
   end
-  redis.pcall('hset', index, 'longest', 2 * #list, 'made', clockMs())
+  redis.pcall('hset', index, 'longest', 2 * #list, 'made', clockMs(), 'name', sum)
   redis.pcall('pexpire', ends, ttl)
   redis.pcall('pexpire', index, ttl)
   if not isRight then redis.call('setrange', key, 9, '1') end
@@ -198,6 +203,19 @@ local function writeTokens(key, others, token, endMs)
   value = sub(value, 1, 8) .. '${INDEXED},' .. value
   redis.call('set', key, value, 'PX', ttl)
   makeIndex(key, value, ttl)
+end
+`;
+
+/**
+ * Tells readers from others, by what `without` has returned: their count, and the sum of their marks. A renewal changes their
+ * order, and no sum. An index has the sum from its making, until a reader comes and leaves its own mark there. Needs
+ * {@link TOKENS_OF_KEY} before it.
+ */
+export const NAME_READERS = `
+local function nameReaders(key, others)
+  local sum = 0
+  eachToken(others.text or '', function(token) sum = sum + ${NUMBER_OF_TOKEN} end)
+  return others.count .. ' ' .. (others.places and redis.pcall('hget', indexOf(key), 'name') or sum)
 end
 `;
 

@@ -48,7 +48,7 @@ describe('Many callers on one clock', () => {
           const calls = Promise.all(Array.from({ length: 40 }, (_, number) => call(number)));
           await clock.tickAsync(60_000);
 
-          expect(new Set(await calls)).to.eql(new Set(['had its turn']));
+          expect([...new Set(await calls)]).to.eql(['had its turn']);
         }));
     }
   }

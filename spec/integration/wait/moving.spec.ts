@@ -1,12 +1,18 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
-import type { Lease, RedisLock } from '../../../lib';
+import type { Lease, Locker, RedisLock } from '../../../lib';
+import { placeOf } from '../../../lib/protocol/lockKind';
+import { KEPT } from '../../../lib/protocol/lockValue';
+import { KEPT_MS } from '../../../lib/protocol/queue';
 import { addressesOf, UNHURRIED, useLocks, useMasters } from '../lock/locks';
 
 const RETRY_MS = 400;
 /** The three retries last for 1.2 s. The holders change for twice as long. */
 const CHANGES = 24;
 const CHANGE_EVERY_MS = 100;
+/** Groups of readers follow each other for as long. */
+const GROUPS = 10;
+const GROUP_MS = (CHANGES * CHANGE_EVERY_MS) / GROUPS;
 
 const outcomeOf = (call: Promise<Lease>): Promise<unknown> =>
   call.then(
@@ -41,6 +47,24 @@ for (const where of ['3 masters', 'memory://'] as const) {
         expect([await writing, await reading]).to.eql(['released', 'released']);
       });
 
+      it(`waits while other groups of ${staying} readers follow, with a short writer between them`, async () => {
+        const hosts = await Promise.all(Array.from({ length: GROUPS }, prices));
+        const [last, first] = [await prices(), await (await prices()).write.acquire({ timeout: 60_000 })];
+        const turns: Promise<unknown>[] = [];
+        for (const { read, write } of hosts) {
+          turns.push(write.withLock(async () => {}, { timeout: 60_000 }));
+          // The order in the queue is not exact for calls of the same moment.
+          await pause(10);
+          for (let at = 0; at < staying; at += 1) turns.push(read.withLock(() => pause(GROUP_MS), { timeout: 60_000 }));
+          await pause(10);
+        }
+        await first.release();
+        const outcome = await outcomeOf(last.write.acquire());
+        await Promise.all(turns);
+
+        expect(outcome).to.equal('released');
+      });
+
       it(`gives up while the same ${staying} readers stay, also if they renew`, async () => {
         const leases = await readers(staying);
         let outcome: unknown;
@@ -63,3 +87,43 @@ for (const where of ['3 masters', 'memory://'] as const) {
     });
   });
 }
+
+describe('A caller without a timeout, where a key is kept for another waiter', () => {
+  const masters = useMasters(3);
+  const locks = useLocks();
+  const open = (): Promise<RedisLock> =>
+    locks.open({ connections: addressesOf(masters), options: { ...UNHURRIED, retry_timeout: CHANGE_EVERY_MS } });
+  const keep = (keys: readonly string[], ms: number): Promise<unknown> =>
+    Promise.all(masters.flatMap((one) => keys.map((key) => one.command('SET', key, `${KEPT}another`, 'PX', ms))));
+
+  /** Far waiters with short work have a key kept for half of the time. So a caller may meet none of them as a holder. */
+  const outcomeAmongWaiters = async (locker: Locker<Lease>, keys: readonly string[]): Promise<unknown> => {
+    await keep(keys, KEPT_MS);
+    let isOver = false;
+    const outcome = outcomeOf(locker.acquire()).finally(() => (isOver = true));
+    for (let turn = 0; turn < CHANGES && !isOver; turn += 1) await keep(keys, KEPT_MS).then(() => pause(40));
+    return outcome;
+  };
+
+  it('waits for a mutex that is always on its way to the next one', async () => {
+    expect(await outcomeAmongWaiters((await open()).mutex('key'), ['key'])).to.equal('released');
+  });
+
+  it('waits as a reader, too', async () => {
+    expect(await outcomeAmongWaiters((await open()).readWriteLock('key').read, ['key'])).to.equal('released');
+  });
+
+  it('waits for such a place of a semaphore, while the holder of the other one stays', async () => {
+    const keys = [placeOf('key', 1)];
+    await keep(keys, 60_000);
+    await (await open()).semaphore('key', 2).acquire({ timeout: 60_000 });
+
+    expect(await outcomeAmongWaiters((await open()).semaphore('key', 2), keys)).to.equal('released');
+  });
+
+  it('gives up where the key is reserved for long, as for a caller that wants several', async () => {
+    await keep(['key'], 60_000);
+
+    expect(await outcomeOf((await open()).mutex('key').acquire())).to.equal('LOCK_TIMEOUT');
+  });
+});

@@ -121,6 +121,7 @@ const CASES: Readonly<Record<string, readonly Case[]>> = {
       "return { table.concat({ 'a', 'b', 'c' }, ','), table.concat({}, ','), table.concat({ 'a' }, ',') }",
       ['a,b,c', '', 'a'],
     ],
+    ["return { tonumber('0000001e', 16), tonumber('ffffffff', 16) }", [30, 4294967295]],
     ["return { tonumber('12'), tonumber(' 1e2 '), tonumber('x') == nil, tonumber('') == nil }", [12, 100, 1, 1]],
     [
       "return { tonumber(false) == nil, tonumber('0b1') == nil, tonumber('1_0') == nil, tonumber('.5') * 2 }",

@@ -200,8 +200,10 @@ export const LIBRARY: Readonly<Record<string, LuaValue>> = {
   pcall: protectedCall,
   tonumber: (...args) => {
     if (args.length === 0) throw new LuaError("bad argument #1 to 'tonumber' (value expected)");
-    if (args.length > 1) throw new UnsupportedError('tonumber with a base');
-    return [numberIn(args[0])];
+    const [value, base] = args;
+    if (base === 16 && typeof value === 'string' && /^[\da-f]{1,8}$/.test(value)) return [parseInt(value, 16)];
+    if (args.length > 1) throw new UnsupportedError('tonumber with a base, other than for a mark');
+    return [numberIn(value)];
   },
   type: (...args) => {
     if (args.length === 0) throw new LuaError("bad argument #1 to 'type' (value expected)");
