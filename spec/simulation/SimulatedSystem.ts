@@ -8,7 +8,7 @@ import { Machine } from './environment/Machine';
 import type { SimulatedProcess } from './environment/SimulatedProcess';
 import { Network } from './network/Network';
 import { canAdopt, FIRST_EXTRA, PLAIN, type Application } from './schedule/Application';
-import type { Schedule } from './schedule/Schedule';
+import { GUARD_MS, type Schedule } from './schedule/Schedule';
 import { MasterSet, type Seat } from './server/MasterSet';
 import { recordName } from './server/memory';
 import { numberIn, Servers } from './server/Servers';
@@ -218,9 +218,6 @@ const TERMINATION_MS = 1000;
 
 /** Enough for a client to connect to all masters. */
 export const OPENING_MS = 600;
-
-/** The restart guard is longer than every ttl in a schedule. */
-const GUARD_MS = 40_000;
 
 /** A primary of a cluster may go on for so long beside its successor. The library adds it to the guard. */
 const BESIDE_SUCCESSOR_MS = 15_000;

@@ -1,4 +1,5 @@
 import { rmSync } from 'node:fs';
+import { block } from './block';
 
 const GONE_MS = 2000;
 const POLL_MS = 2;
@@ -12,7 +13,7 @@ const POLL_MS = 2;
 export function removeFolder(folder: string): void {
   const deadline = performance.now() + GONE_MS;
   // The maxRetries of rmSync would not read the content of the folder again.
-  while (!isRemoved(folder, performance.now() >= deadline)) pause(POLL_MS);
+  while (!isRemoved(folder, performance.now() >= deadline)) block(POLL_MS);
 }
 
 function isRemoved(folder: string, isLastLook: boolean): boolean {
@@ -23,9 +24,4 @@ function isRemoved(folder: string, isLastLook: boolean): boolean {
     if (isLastLook || (error as NodeJS.ErrnoException).code !== 'ENOTEMPTY') throw error;
     return false;
   }
-}
-
-/** Blocks this process, so that others can run. */
-function pause(ms: number): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }

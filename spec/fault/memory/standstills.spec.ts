@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
 import { standsOnAll, standsOnNone, useLocks } from '../../integration/lock/locks';
+import { block } from '../../support/block';
 import { until } from '../../support/until';
 import { attempt, isReady, LONG, openSettled, useRoads, useServers } from './setup';
 
@@ -8,7 +9,7 @@ const GUARD_MS = 2_000;
 
 /** Blocks this process until its list has ended. */
 function standStill(): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1.5 * GUARD_MS);
+  block(1.5 * GUARD_MS);
 }
 
 describe('A process that has stood still for longer than the restart_guard', function () {

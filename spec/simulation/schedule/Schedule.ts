@@ -147,3 +147,6 @@ export type ForeignCommand =
     }
   /** Writes a session, which looks like a lock. Nobody else may change it. */
   | { readonly kind: 'foreign-session'; readonly master: number; readonly key: string };
+
+/** The restart guard is longer than every ttl in a schedule. */
+export const GUARD_MS = 40_000;

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AwakeClock, awakeMs } from '../../support/AwakeClock';
+import { block } from '../../support/block';
 
 describe('AwakeClock', () => {
   let clock: AwakeClock;
@@ -26,7 +27,7 @@ describe('AwakeClock', () => {
 
   it('does not count the time in which the process is stopped', async () => {
     const startedMs = performance.now();
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+    block(300);
     const { ms } = clock;
     expect(performance.now() - startedMs - ms).to.be.at.least(270);
   });

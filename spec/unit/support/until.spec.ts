@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { block } from '../../support/block';
 import { until } from '../../support/until';
 
 describe('until', () => {
@@ -23,7 +24,7 @@ describe('until', () => {
     let looks = 0;
     await until(
       () => {
-        if (++looks === 1) stall(30);
+        if (++looks === 1) block(30);
         return looks === 2;
       },
       'at the second look',
@@ -41,10 +42,6 @@ describe('until', () => {
     expect((await failure(until(() => Promise.reject(cause), 'pigs fly', 20))).cause).to.equal(cause);
   });
 });
-
-function stall(ms: number): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
-}
 
 async function failure(promise: Promise<unknown>): Promise<Error> {
   const error = await promise.catch((reason: unknown) => reason);
