@@ -1,6 +1,6 @@
 import { CLOCK_MS } from './clock';
 import { LAST_PLACE, PLACE, QUEUE_OF } from './lockKind';
-import { KEPT, SECRET_LENGTH } from './lockValue';
+import { KEPT } from './lockValue';
 
 /** A master looks at so many places of a semaphore at most for the first one that ends. There may be a thousand. */
 const MOST_LOOKED_AT = 50;
@@ -60,7 +60,7 @@ local function searchPlace(key, places)
   local function soonestOf()
     local soonest, known, holders, kept = -1, places, '', nil
     for i = 0, (places < ${MOST_LOOKED_AT} and places or ${MOST_LOOKED_AT}) - 1 do
-      local left, holder = redis.call('pttl', after(i)), redis.pcall('getrange', after(i), 0, ${SECRET_LENGTH - 1})
+      local left, holder = redis.call('pttl', after(i)), redis.pcall('get', after(i))
       -- A place that is kept for a waiter will soon be held.
       if type(holder) == 'string' and string.sub(holder, 1, ${KEPT.length}) == '${KEPT}' then
         kept = '${KEPT}'

@@ -1,6 +1,7 @@
 import { CLOCK_MS } from './clock';
 import { KIND_OF } from './lockKind';
-import { HEAD_LENGTH, IS_TOKEN, MARK_LENGTH, SECRET_LENGTH } from './lockValue';
+import { HEAD_LENGTH, IS_TOKEN, SECRET_LENGTH } from './lockValue';
+import { numberAt } from './nameReaders';
 
 /** The length of the end of one of several tokens, by the master's clock in ms. */
 const END_LENGTH = 13;
@@ -13,9 +14,6 @@ const REMADE_MS = 10_000;
 
 /** What follows the first 8 characters of a list with an index. It is a token that has ended long ago. */
 const INDEXED = '-0000-8fff-8000-000000000000 index 2026-01-01T00:00:00Z@1000000000000';
-
-/** For scripts: the mark of `token` as a number. */
-const NUMBER_OF_TOKEN = `(tonumber(sub(token, 1, ${MARK_LENGTH}), 16) or 0)`;
 
 /**
  * A key has one token, or several: those of readers, and others since a recovery. Several have commas between them, and each
@@ -114,7 +112,7 @@ local function writeByIndex(key, others, token, endMs, ttl)
     redis.call('setrange', key, others.length, ',' .. withEnd(token, endMs))
     change('zadd', ends, endMs, token)
     change('hset', index, token, others.length + 1)
-    if not others.ownMs then change('hset', index, 'name', ${NUMBER_OF_TOKEN}) end
+    if not others.ownMs then change('hset', index, 'name', ${numberAt('token')}) end
   end
   for _, one in ipairs(others.ours) do
     local place = others.places[one]
@@ -147,7 +145,7 @@ local function makeIndex(key, list, ttl)
     local token = sub(list, at, after - ${END_LENGTH + 3})
     isRight = type(redis.pcall('zadd', ends, endMs, token)) == 'number'
     redis.pcall('hset', index, token, at - 1)
-    sum = sum + ${NUMBER_OF_TOKEN}
+    sum = sum + ${numberAt('token')}
     at = after
   end
   redis.pcall('hset', index, 'longest', 2 * #list, 'made', clockMs(), 'name', sum)
@@ -203,19 +201,6 @@ local function writeTokens(key, others, token, endMs)
   value = sub(value, 1, 8) .. '${INDEXED},' .. value
   redis.call('set', key, value, 'PX', ttl)
   makeIndex(key, value, ttl)
-end
-`;
-
-/**
- * Tells readers from others, by what `without` has returned: their count, and the sum of their marks. A renewal changes their
- * order, and no sum. An index has the sum from its making, until a reader comes and leaves its own mark there. Needs
- * {@link TOKENS_OF_KEY} before it.
- */
-export const NAME_READERS = `
-local function nameReaders(key, others)
-  local sum = 0
-  eachToken(others.text or '', function(token) sum = sum + ${NUMBER_OF_TOKEN} end)
-  return others.count .. ' ' .. (others.places and redis.pcall('hget', indexOf(key), 'name') or sum)
 end
 `;
 

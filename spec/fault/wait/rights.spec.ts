@@ -1,6 +1,9 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { ConflictException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../../lib';
+import { placeOf } from '../../../lib/protocol/lockKind';
+import { tokensFor } from '../../../lib/protocol/lockValue';
 import { addressesOf, loggedInto, thrownBy, UNHURRIED, useLocks } from '../../integration/lock/locks';
 import {
   acquireEverywhere,
@@ -102,5 +105,21 @@ describe('A waiter', () => {
     await holder.releaseLock('123', 'key');
 
     await soon(acquired, 'it is woken');
+  });
+
+  it('without a timeout sees the places of a semaphore change hands, also without the right to GETRANGE', async () => {
+    await permit([...ALL, '-getrange']);
+    const semaphore = (await open({ retry_timeout: 400 })).semaphore('key', 1);
+    const onAll = (...command: string[]): Promise<unknown> =>
+      Promise.all(servers.map((one) => one.command(...command)));
+    const changeHolder = (): Promise<unknown> =>
+      onAll('SET', placeOf('key', 1), tokensFor('other')(1), 'PX', `${LONG}`);
+    await changeHolder();
+    const acquired = begun(semaphore.acquire());
+    // For twice the time of its retries.
+    for (let turn = 0; turn < 24; turn += 1) await pause(100).then(changeHolder);
+    await onAll('DEL', placeOf('key', 1));
+
+    expect((await (await acquired).release()).kind).to.equal('released');
   });
 });

@@ -76,6 +76,25 @@ for (const where of ['3 masters', 'memory://'] as const) {
       });
     }
 
+    for (const [busy, kept] of [
+      ['a', 'b'],
+      ['b', 'a'],
+    ] as const) {
+      it(`gives up while one holder keeps its key ${kept}, although its key ${busy} goes from host to host`, async () => {
+        const [one, other, caller] = await Promise.all([open(), open(), open()]);
+        await one.mutex(kept).acquire({ timeout: 60_000 });
+        let outcome: unknown;
+        void outcomeOf(caller.mutex(['a', 'b']).acquire()).then((ended) => (outcome = ended));
+        const takeTurns = async (host: RedisLock): Promise<void> => {
+          for (let turn = 0; turn < 4 * CHANGES && outcome === undefined; turn += 1)
+            await host.mutex(busy).withLock(() => pause(CHANGE_EVERY_MS), { timeout: 60_000 });
+        };
+        await Promise.all([takeTurns(one), takeTurns(other)]);
+
+        expect(outcome).to.equal('LOCK_TIMEOUT');
+      });
+    }
+
     it('waits while one place of a semaphore goes from host to host, and another holder stays', async () => {
       const hosts = await Promise.all(Array.from({ length: CHANGES }, open));
       const staying = await (await open()).semaphore('exports', 2).acquire();
@@ -121,9 +140,10 @@ describe('A caller without a timeout, where a key is kept for another waiter', (
     expect(await outcomeAmongWaiters((await open()).semaphore('key', 2), keys)).to.equal('released');
   });
 
-  it('gives up where the key is reserved for long, as for a caller that wants several', async () => {
-    await keep(['key'], 60_000);
+  it('waits while the key is reserved for a caller that wants several', async () => {
+    const mutex = (await open()).mutex('key');
+    await keep(['key'], 4 * KEPT_MS);
 
-    expect(await outcomeOf((await open()).mutex('key').acquire())).to.equal('LOCK_TIMEOUT');
+    expect(await outcomeOf(mutex.acquire())).to.equal('released');
   });
 });

@@ -1,13 +1,13 @@
 import { expect } from 'chai';
+import { KEPT } from '../../../lib/protocol/lockValue';
 import type { Answer } from '../../../lib/round/Votes';
-import { Holders } from '../../../lib/wait/RetrySchedule';
+import { Holders, showFreePlace } from '../../../lib/wait/Holders';
+
+const TAKEN = { kind: 'taken', remainingMs: 1, rank: 0, mark: null, owner: '' } as const;
 
 /** Each character is what one master names. With a space, it has not answered yet. */
-const answersOf = (names: string): readonly Answer[] =>
-  [...names].map((sharers, at) => ({
-    address: `m${at}`,
-    vote: sharers === ' ' ? null : { kind: 'taken', remainingMs: 1, rank: 0, mark: null, owner: '', sharers },
-  }));
+const answersOf = (names: Iterable<string>, partOf = (sharers: string): object => ({ sharers })): readonly Answer[] =>
+  [...names].map((name, at) => ({ address: `m${at}`, vote: name === ' ' ? null : { ...TAKEN, ...partOf(name) } }));
 
 describe('The holders that a caller meets', () => {
   for (const [title, attempts, moves] of [
@@ -15,6 +15,13 @@ describe('The holders that a caller meets', () => {
     ['are the same where the masters differ, whichever answers', ['23 ', ' 33', '2 3'], [false, false, false]],
     ['are the same where one master of three has others', ['aax', 'aay', 'aaz'], [false, false, false]],
     ['have changed although one master keeps a lock of nobody', ['xa ', 'xb '], [false, true]],
+    ['change while the key is kept for a waiter', [[KEPT], [KEPT], [KEPT]], [false, true, true]],
+    ['are the same while one of two keys has its holder', [['a,x'], ['b,x'], [`${KEPT},x`]], [false, false, false]],
+    [
+      'have changed once each key has',
+      [['a,x'], ['b,x'], ['b,y'], ['b,z'], ['c,z']],
+      [false, false, true, false, true],
+    ],
   ] as const) {
     it(title, () => {
       const holders = new Holders();
@@ -22,4 +29,20 @@ describe('The holders that a caller meets', () => {
       expect(attempts.map((names) => holders.haveChanged(answersOf(names)))).to.eql(moves);
     });
   }
+});
+
+describe('A place of a semaphore', () => {
+  const isFree = (places: string): boolean =>
+    showFreePlace(
+      answersOf(places, (place) => ({ semaphore: { free: Number(place) || null, places: 3 } })),
+      2,
+    );
+
+  it('is free where the masters that do not name it are no quorum', () => {
+    expect(['11 ', '2-2', '333'].map(isFree)).to.eql([true, true, true]);
+  });
+
+  it('may have a holder otherwise', () => {
+    expect(['1- ', '12 ', '123', '---'].map(isFree)).to.eql([false, false, false, false]);
+  });
 });
