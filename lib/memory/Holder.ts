@@ -16,14 +16,21 @@ export function placesOf(token: string): number | null {
   return typeof kind === 'number' ? kind : null;
 }
 
-function holdersOf(held: readonly Holder[]): string {
-  const marks = held.map(({ token }) => markOf(token));
-  if (held.every(isKept)) return KEPT;
-  return held.length > 1 ? `${held.length} ${marks.reduce((sum, mark) => sum + parseInt(mark, 16), 0)}` : marks.join();
+function nameReaders(held: readonly Holder[]): string {
+  return `${held.length} ${held.reduce((sum, { token }) => sum + parseInt(markOf(token), 16), 0)}`;
 }
 
-/** The end of a refusal, unless there is just one holder: see `Taken.sharers`. It takes the holders of each key. */
-export function sharersIn(...keys: readonly (readonly Holder[])[]): readonly unknown[] {
-  const areSeveral = keys.length > 1 || keys.some((held) => held.length > 1 || held.some(isKept));
-  return areSeveral ? [null, null, keys.map(holdersOf).join()] : [];
+/**
+ * The end of a refusal, unless there is just one holder: see `Taken.sharers`.
+ *
+ * @param keys the holders of each key
+ * @param taken the key that the caller waits for
+ */
+export function sharersIn(keys: readonly (readonly Holder[])[], taken = 0): readonly unknown[] {
+  if (keys.length === 1 && keys.every((held) => held.length < 2 && !held.some(isKept))) return [];
+  const names = keys.map((held, at) => {
+    if (held.some(isKept)) return KEPT;
+    return at === taken && held.length > 1 ? nameReaders(held) : markOf(held[0]?.token ?? '');
+  });
+  return [null, null, names.join()];
 }

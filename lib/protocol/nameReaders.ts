@@ -11,11 +11,12 @@ export const numberAt = (text: string, at = '1'): string =>
  */
 export const NAME_READERS = `
 local function nameReaders(key, others)
-  local text, sum, comma = others.text or '', 0, 0
+  if others.places then return others.count .. ' ' .. (redis.pcall('hget', indexOf(key), 'name') or '') end
+  local sum, comma = 0, others.count > 0 and 0
   while comma do
-    sum = sum + ${numberAt('text', 'comma + 1')}
-    comma = find(text, ',', comma + 1, true)
+    sum = sum + ${numberAt('others.text', 'comma + 1')}
+    comma = find(others.text, ',', comma + 1, true)
   end
-  return others.count .. ' ' .. (others.places and redis.pcall('hget', indexOf(key), 'name') or sum)
+  return others.count .. ' ' .. sum
 end
 `;

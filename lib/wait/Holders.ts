@@ -1,5 +1,9 @@
+import type { Taken } from '../protocol/acquire';
 import { KEPT } from '../protocol/lockValue';
 import type { Answer } from '../round/Votes';
+
+/** What a master says of a key, beside its last answer. */
+type News = 'same' | 'changed' | 'free';
 
 /** The holders that each master has named last. Masters may differ for good, and one alone may have had another attempt. */
 export class Holders {
@@ -10,22 +14,35 @@ export class Holders {
 
   /** Whether the lock has gone on, each of its keys: to another holder, or one of several has come or gone. */
   haveChanged(answers: readonly Answer[]): boolean {
-    const votes: number[] = [];
-    let compared = 0;
-    for (const { address, vote } of answers) {
-      if (vote?.kind !== 'taken') continue;
-      const [former, named] = [this.#named.get(address), vote.sharers?.split(',') ?? [vote.mark ?? '']];
-      this.#named.set(address, named);
-      if (former === undefined) continue;
-      compared += 1;
-      // Between two holders, a key is kept for the next one. A caller may meet that moment each time.
-      for (const [key, name] of named.entries())
-        votes[key] = (votes[key] ?? 0) + Number(name === KEPT || name !== former[key]);
+    const compared = answers.flatMap(({ address, vote }) =>
+      vote?.kind === 'taken' ? this.#compare(address, vote) : [],
+    );
+    // One master may keep a lock of nobody. So half of them are enough, unless all others are down.
+    const unknown = Number(answers.some(({ vote }) => vote === null || vote.kind === 'granted'));
+    const keys = compared[0]?.length ?? 0;
+    for (let key = 0; key < keys; key += 1) {
+      const twice = (news: News): number => 2 * compared.filter((all) => all[key] === news).length;
+      const isOn = twice('changed') + twice('free') > compared.length || twice('changed') + unknown > compared.length;
+      if (isOn) this.#changed.add(key);
     }
-    for (const [key, count] of votes.entries()) if (2 * count >= compared) this.#changed.add(key);
-    if (compared === 0 || this.#changed.size < votes.length) return false;
+    if (keys === 0 || this.#changed.size < keys) return false;
     this.#changed.clear();
     return true;
+  }
+
+  /** What is new on one master; nothing after its first answer. */
+  #compare(address: string, { sharers, mark, remainingMs, semaphore }: Taken): readonly (readonly News[])[] {
+    const [former, named] = [this.#named.get(address), sharers?.split(',') ?? [mark ?? '']];
+    this.#named.set(address, named);
+    if (former === undefined) return [];
+    // Other data may begin like a key that is kept. Of a semaphore, masters tell the time of a holder.
+    const isEndless = remainingMs === null && semaphore === undefined;
+    const newsOf = (name: string, key: number): News => {
+      // Between two holders, a key is kept for the next one. A caller may meet that moment each time.
+      if (name !== former[key] || (name === KEPT && !isEndless)) return 'changed';
+      return name === '' && named.length > 1 ? 'free' : 'same';
+    };
+    return [named.map(newsOf)];
   }
 }
 

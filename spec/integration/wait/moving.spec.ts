@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import type { Lease, Locker, RedisLock } from '../../../lib';
 import { placeOf } from '../../../lib/protocol/lockKind';
-import { KEPT } from '../../../lib/protocol/lockValue';
+import { KEPT, tokensFor } from '../../../lib/protocol/lockValue';
 import { KEPT_MS } from '../../../lib/protocol/queue';
 import { addressesOf, UNHURRIED, useLocks, useMasters } from '../lock/locks';
 
@@ -24,9 +24,9 @@ for (const where of ['3 masters', 'memory://'] as const) {
   describe(`A caller without a timeout, on ${where}`, () => {
     const masters = useMasters(where === 'memory://' ? 0 : 3);
     const locks = useLocks();
-    const open = (): Promise<RedisLock> => {
+    const open = (options: object = {}): Promise<RedisLock> => {
       const connections = masters.length === 0 ? [{ uri: 'memory://moving' }] : addressesOf(masters);
-      return locks.open({ connections, options: { ...UNHURRIED, retry_timeout: RETRY_MS } });
+      return locks.open({ connections, options: { ...UNHURRIED, retry_timeout: RETRY_MS, ...options } });
     };
     const readers = async (count: number): Promise<readonly Lease[]> => {
       const { read } = (await open()).readWriteLock('prices', { ttl: 60_000 });
@@ -95,8 +95,15 @@ for (const where of ['3 masters', 'memory://'] as const) {
       });
     }
 
+    it('does not wait for a call of the same moment where there are no retries', async () => {
+      const mutex = (await open({ retries: 0 })).mutex('job');
+      const calls = await Promise.allSettled([1, 2, 3].map(() => mutex.withLock(() => pause(CHANGE_EVERY_MS))));
+
+      expect(calls.map(({ status }) => status)).to.eql(['fulfilled', 'rejected', 'rejected']);
+    });
+
     it('waits while one place of a semaphore goes from host to host, and another holder stays', async () => {
-      const hosts = await Promise.all(Array.from({ length: CHANGES }, open));
+      const hosts = await Promise.all(Array.from({ length: CHANGES }, () => open()));
       const staying = await (await open()).semaphore('exports', 2).acquire();
       const turns = hosts.map((host) => host.semaphore('exports', 2).withLock(() => pause(CHANGE_EVERY_MS, 'done')));
       const outcomes = await Promise.allSettled(turns);
@@ -140,10 +147,33 @@ describe('A caller without a timeout, where a key is kept for another waiter', (
     expect(await outcomeAmongWaiters((await open()).semaphore('key', 2), keys)).to.equal('released');
   });
 
+  it('gives up at other data that only begins like such a key', async () => {
+    await Promise.all(masters.map((one) => one.command('SET', 'key', `${KEPT}page2`)));
+
+    expect(await outcomeOf((await open()).mutex('key').acquire({ signal: AbortSignal.timeout(20_000) }))).to.equal(
+      'LOCK_TIMEOUT',
+    );
+  });
+
   it('waits while the key is reserved for a caller that wants several', async () => {
     const mutex = (await open()).mutex('key');
     await keep(['key'], 4 * KEPT_MS);
 
     expect(await outcomeOf(mutex.acquire())).to.equal('released');
+  });
+});
+
+describe('A caller without a timeout, where a master of the holders has died', () => {
+  const masters = useMasters(3);
+  const locks = useLocks();
+
+  it('gives up at two keys of which each is left on another master', async () => {
+    const lock = await locks.open({ connections: addressesOf(masters), options: UNHURRIED });
+    for (const [at, key] of ['a', 'b'].entries())
+      await masters[at]?.command('SET', key, tokensFor('other')(), 'PX', 60_000);
+    await masters[2]?.kill();
+    const call = lock.mutex(['a', 'b']).acquire({ signal: AbortSignal.timeout(20_000) });
+
+    expect(await outcomeOf(call)).to.equal('LOCK_TIMEOUT');
   });
 });

@@ -1,13 +1,18 @@
 import { expect } from 'chai';
+import { MasterError } from '../../../lib/master/MasterError';
 import { KEPT } from '../../../lib/protocol/lockValue';
 import type { Answer } from '../../../lib/round/Votes';
 import { Holders, showFreePlace } from '../../../lib/wait/Holders';
 
+const DOWN = { kind: 'none', error: new MasterError('m', 'unreachable', 'down') } as const;
 const TAKEN = { kind: 'taken', remainingMs: 1, rank: 0, mark: null, owner: '' } as const;
 
-/** Each character is what one master names. With a space, it has not answered yet. */
+/** Each character is what one master names. With a space, it has not answered yet. With `!`, it is down. */
 const answersOf = (names: Iterable<string>, partOf = (sharers: string): object => ({ sharers })): readonly Answer[] =>
-  [...names].map((name, at) => ({ address: `m${at}`, vote: name === ' ' ? null : { ...TAKEN, ...partOf(name) } }));
+  [...names].map((name, at) => ({
+    address: `m${at}`,
+    vote: name === ' ' ? null : name === '!' ? DOWN : { ...TAKEN, ...partOf(name) },
+  }));
 
 describe('The holders that a caller meets', () => {
   for (const [title, attempts, moves] of [
@@ -15,6 +20,23 @@ describe('The holders that a caller meets', () => {
     ['are the same where the masters differ, whichever answers', ['23 ', ' 33', '2 3'], [false, false, false]],
     ['are the same where one master of three has others', ['aax', 'aay', 'aaz'], [false, false, false]],
     ['have changed although one master keeps a lock of nobody', ['xa ', 'xb '], [false, true]],
+    ['are the same where one master has others, and the third is down', ['xa!', 'xb!'], [false, false]],
+    [
+      'are the same where one master lacks a key',
+      [
+        ['a,x', 'a,', ' '],
+        ['b,x', 'b,', ' '],
+      ],
+      [false, false],
+    ],
+    [
+      'have changed where the other key is free',
+      [
+        ['a,', 'a,', ' '],
+        ['b,', 'b,', ' '],
+      ],
+      [false, true],
+    ],
     ['change while the key is kept for a waiter', [[KEPT], [KEPT], [KEPT]], [false, true, true]],
     ['are the same while one of two keys has its holder', [['a,x'], ['b,x'], [`${KEPT},x`]], [false, false, false]],
     [
