@@ -3,16 +3,21 @@ import { isAboutKeys, type MasterError, type MasterState, unsound } from './Mast
 import type { Script } from './Script';
 import { Backoff, Timer } from './timers';
 
+/** The hold on a lock, as far as its orphans need to know it. */
+interface FormerHold {
+  /** Whether every master has to delete it. It may have been copied to them. */
+  readonly isReleasedEverywhere: boolean;
+  /** Tells a release that is under way that the lock was still there. */
+  onReclaimed(address: string): void;
+}
+
 /** A lock that a master may hold, and that no lease owns any more. */
 export interface OrphanedLock {
   readonly token: string;
   readonly keys: readonly string[];
   /** Whether the lock was given up. Otherwise it may be held on other masters. */
   readonly isReleased: () => boolean;
-  /** Whether every master has to delete it. It may have been copied to them. */
-  readonly isReleasedEverywhere: () => boolean;
-  /** Tells a release that is under way that the lock was still there. */
-  readonly onDeleted: (address: string) => void;
+  readonly hold: FormerHold;
   /** The master may have copied it from another one, which released it late. */
   readonly isCopy?: boolean;
 }
@@ -68,7 +73,7 @@ export class OrphanedLocks {
    *   its connection ends on the server's side
    */
   add(orphan: OrphanedLock, ttlMs: number, hasRun: boolean): void {
-    const { token, keys } = orphan;
+    const { token, keys, isReleased, hold } = orphan;
     const bytes = [token, ...keys].reduce((sum, text) => sum + Buffer.byteLength(text), ENTRY_BYTES);
     // While the master is unavailable, nobody asks for those that are due.
     if (this.#bytes + bytes > Math.min(this.#sweepAtBytes, this.mostBytes)) this.#sweep();
@@ -78,7 +83,8 @@ export class OrphanedLocks {
     this.#remove(known);
     const isCopy = orphan.isCopy === true && known?.isCopy !== false;
     ttlMs = Math.max(known?.ttlMs ?? 0, ttlMs);
-    this.#entries.set(token, { ...orphan, isCopy, ttlMs, endsMs, bytes });
+    // Each release comes here while a master is away. A spread makes it slower.
+    this.#entries.set(token, { token, keys, isReleased, hold, isCopy, ttlMs, endsMs, bytes });
     this.#bytes += bytes;
   }
 

@@ -1,4 +1,3 @@
-import type { OrphanedLock } from '../master/OrphanedLocks';
 import type { Ticket } from '../protocol/queue';
 import type { Stopwatch } from './Stopwatch';
 import type { Answer, Verdict, Votes } from './Votes';
@@ -125,13 +124,17 @@ export class Hold {
     return indexes.filter((index) => this.#copies[index] === 'pending' || this.#copies[index] === 'unknown');
   }
 
-  /** Says whether one master has to delete the lock, and whether every master has to. */
-  releasedOn(index: number): Pick<OrphanedLock, 'isReleased' | 'isReleasedEverywhere' | 'onDeleted'> {
-    return {
-      isReleased: () => this.#isReleased && this.#handedOverOn?.has(index) !== true,
-      isReleasedEverywhere: () => this.#isReleased && this.#handedOverOn === null,
-      onDeleted: (address) => void (this.#reclaimedOn ??= new Set()).add(address),
-    };
+  /** Says whether one master has to delete the lock. */
+  releasedOn(index: number): () => boolean {
+    return () => this.#isReleased && this.#handedOverOn?.has(index) !== true;
+  }
+
+  get isReleasedEverywhere(): boolean {
+    return this.#isReleased && this.#handedOverOn === null;
+  }
+
+  onReclaimed(address: string): void {
+    (this.#reclaimedOn ??= new Set()).add(address);
   }
 
   /** A new connection deletes orphaned locks first. A release that has waited for it then finds nothing. */

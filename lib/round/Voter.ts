@@ -173,14 +173,14 @@ export class Voter {
 
   #orphanAcquire(hold: Hold, ttlMs: number): void {
     const { keys, token } = hold;
-    this.master.addOrphan({ keys, token, ...hold.releasedOn(this.index) }, ttlMs, false);
+    this.master.addOrphan({ keys, token, isReleased: hold.releasedOn(this.index), hold }, ttlMs, false);
   }
 
   #orphanRelease(hold: Hold): void {
     const { keys, token, formerTokens, longestTtlMs } = hold;
-    const released = hold.releasedOn(this.index);
+    const isReleased = hold.releasedOn(this.index);
     for (const each of [token, ...formerTokens])
-      this.master.addOrphan({ keys, token: each, ...released }, longestTtlMs, true);
+      this.master.addOrphan({ keys, token: each, isReleased, hold }, longestTtlMs, true);
   }
 
   /** Whether the master would grant a lock; null where it would. A lost answer says nothing of that. */

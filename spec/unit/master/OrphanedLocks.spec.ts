@@ -18,8 +18,7 @@ describe('OrphanedLocks', () => {
     token,
     keys,
     isReleased: () => true,
-    isReleasedEverywhere: () => true,
-    onDeleted: () => {},
+    hold: { isReleasedEverywhere: true, onReclaimed: () => {} },
   });
   const settle = (orphans: OrphanedLocks, token: string): void => {
     for (const one of orphans.due(10)) if (one.token === token) orphans.settle(one);
