@@ -6,6 +6,9 @@ import { randomSchedule, schedulesOf, type Mix } from './schedule/randomSchedule
 import type { Schedule } from './schedule/Schedule';
 import { Simulation } from './Simulation';
 
+/** A violation that needs exact times is gone in most shorter schedules. To try all may take half an hour. */
+const MOST_SHRINKING_RUNS = 300;
+
 /** Runs a schedule, and returns its first violation; null for none. */
 export function findViolation(schedule: Schedule, fault: Partial<DeliberateFault> = {}): Violation | null {
   const removeFault = fault.inject?.();
@@ -25,7 +28,9 @@ export function shrinkViolation(seed: number, mix: Mix): string | null {
   const original = randomSchedule(seed, mix);
   const violation = findViolation(original);
   if (violation === null) return null;
-  const isDifferent = (schedule: Schedule): boolean => findViolation(schedule)?.kind !== violation.kind;
+  let runs = 0;
+  const isDifferent = (schedule: Schedule): boolean =>
+    (runs += 1) > MOST_SHRINKING_RUNS || findViolation(schedule)?.kind !== violation.kind;
   const { counterexample } = fc.check(fc.property(schedulesOf(mix), isDifferent), { seed, numRuns: 1 });
   const shortest = counterexample?.[0] ?? original;
   return `${mix}, seed ${seed}: ${describeSchedule(shortest)}\n  ${textOf(findViolation(shortest))}`;
