@@ -1,12 +1,15 @@
 import { expect } from 'chai';
 import type { Lease, RedisLock } from '../../../lib';
+import { ACQUIRE } from '../../../lib/protocol/acquire';
+import { tokensFor } from '../../../lib/protocol/lockValue';
 import { addressesOf, UNHURRIED, useLocks, useMasters } from '../../integration/lock/locks';
 import { until } from '../../support/until';
 import { COMMITS, formerVersion } from '../upgrade/formerVersion';
 
 const TTL_MS = 30_000;
 const SHARED = { shared: true, timeout: TTL_MS } as const;
-const INDEX = 'redlock:waiting:redlock:waiting:redlock:waiting:redlock:waiting:prices';
+const ENDS = 'redlock:waiting:redlock:waiting:redlock:waiting:prices';
+const INDEX = `redlock:waiting:${ENDS}`;
 /** Enough for an index. */
 const READERS = 50;
 
@@ -38,6 +41,33 @@ describe('Many readers of a key', function () {
       await former.close(null);
     }
   };
+
+  it('have another name for a waiter where one has taken the place of another', async () => {
+    const lock = await open();
+    const leases = await fill(lock);
+    const untilCount = (readers: number): Promise<void> =>
+      until(
+        async () => (await onAll('ZCARD', ENDS)).every((count) => count === readers),
+        `each master has ${readers} readers`,
+      );
+    const refusal = async (): Promise<unknown> =>
+      masters[0]?.command('EVAL', ACQUIRE.source, 1, 'prices', tokensFor('writer')(), TTL_MS, '');
+    const name = async (): Promise<string> => String(((await refusal()) as readonly unknown[]).at(-1));
+    await untilCount(READERS);
+    const names = [await name()];
+    expect(await name()).to.equal(names[0]);
+    // One of them may have the index made anew, which changes the name anyway.
+    for (const leaving of leases.slice(0, 4)) {
+      await leaving.release();
+      await untilCount(READERS - 1);
+      await read(lock);
+      await untilCount(READERS);
+      names.push(await name());
+    }
+
+    expect(names.map((one) => Number(one.split(' ')[0]))).to.eql(new Array<number>(5).fill(READERS));
+    expect([...new Set(names)]).to.eql(names);
+  });
 
   it('keep writers out until the last one has left, and leave nothing behind', async () => {
     const [lock, other] = [await open(), await open()];
