@@ -6,6 +6,7 @@ import { MasterConnection } from '../../support/MasterConnection';
 import type { Master } from '../../support/Master';
 import { startMasters } from '../../support/masters';
 import { AwakeClock, timed } from '../../support/AwakeClock';
+import { block } from '../../support/block';
 import { until } from '../../support/until';
 
 const LONG = 60_000;
@@ -26,12 +27,6 @@ end
 local untilMs = now() + ARGV[1]
 repeat until now() > untilMs
 `;
-
-/** Blocks the event loop for that time. */
-function block(forMs: number): void {
-  const startedMs = performance.now();
-  while (performance.now() - startedMs < forMs);
-}
 
 interface Refusal {
   readonly message: string;

@@ -1,15 +1,10 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
 import { addressesOf, setForeignLock, useLocks, useMasters, useProxies } from '../../integration/lock/locks';
+import { block } from '../../support/block';
 import { until } from '../../support/until';
 
 const LONG = 60_000;
-
-/** Blocks the event loop. The answers to everything that was sent before then wait in the sockets. */
-function block(forMs: number): void {
-  const startedMs = performance.now();
-  while (performance.now() - startedMs < forMs);
-}
 
 /** Runs the promise callbacks that are due, without a turn of the event loop. */
 async function promises(): Promise<void> {
