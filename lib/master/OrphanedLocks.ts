@@ -83,7 +83,7 @@ export class OrphanedLocks {
     this.#remove(known);
     const isCopy = orphan.isCopy === true && known?.isCopy !== false;
     ttlMs = Math.max(known?.ttlMs ?? 0, ttlMs);
-    // Each release comes here while a master is away. A spread makes it slower.
+    // Each release comes here while a master is away, so this has to be cheap.
     this.#entries.set(token, { token, keys, isReleased, hold, isCopy, ttlMs, endsMs, bytes });
     this.#bytes += bytes;
   }

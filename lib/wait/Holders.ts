@@ -1,5 +1,6 @@
 import type { Taken } from '../protocol/acquire';
 import { KEPT } from '../protocol/lockValue';
+import type { Refused } from '../round/Hold';
 import type { Answer } from '../round/Votes';
 
 /** What a master says of a key, beside its last answer. */
@@ -46,11 +47,8 @@ export class Holders {
   }
 }
 
-/**
- * Whether a place of a semaphore has no holder: so many masters name it as free that the others are no quorum. Each master
- * alone may lack a holder for good.
- */
-export function showFreePlace(answers: readonly Answer[], quorum: number): boolean {
-  const named = answers.flatMap(({ vote }) => (vote?.kind === 'taken' && vote.semaphore?.free) || []);
-  return named.some((place) => named.filter((other) => other === place).length > answers.length - quorum);
+/** Names the holder that an attempt has met; empty where it is not known. */
+export function holderIn({ answers }: Refused): string {
+  for (const { vote } of answers) if (vote?.kind === 'taken' && vote.mark !== null) return vote.mark;
+  return '';
 }

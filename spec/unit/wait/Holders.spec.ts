@@ -2,7 +2,8 @@ import { expect } from 'chai';
 import { MasterError } from '../../../lib/master/MasterError';
 import { KEPT } from '../../../lib/protocol/lockValue';
 import type { Answer } from '../../../lib/round/Votes';
-import { Holders, showFreePlace } from '../../../lib/wait/Holders';
+import { Holders } from '../../../lib/wait/Holders';
+import { showFreePlace } from '../../../lib/wait/PlaceChoice';
 
 const DOWN = { kind: 'none', error: new MasterError('m', 'unreachable', 'down') } as const;
 const TAKEN = { kind: 'taken', remainingMs: 1, rank: 0, mark: null, owner: '' } as const;
