@@ -5,13 +5,15 @@ import { HAND_OVER, LEAVE } from '../../../lib/protocol/queue';
 import { READ_LOCKS } from '../../../lib/protocol/readLocks';
 import { REQUIRE_MEMORY, TAKE_MARK } from '../../../lib/protocol/record';
 import { RELEASE, TAKE_BACK } from '../../../lib/protocol/release';
+import { NOTE_RELEASE } from '../../../lib/protocol/releasedTokens';
 import { WRITE_NUMBER } from '../../../lib/protocol/writeNumber';
 
 describe('The scripts', () => {
   it('need the memory of a master for all that depends on it', () => {
-    for (const { source } of [ACQUIRE, RELEASE, TAKE_BACK, WRITE_NUMBER, READ_LOCKS]) {
+    for (const { source } of [ACQUIRE, WRITE_NUMBER, READ_LOCKS]) {
       expect(source.startsWith(`\n${REQUIRE_MEMORY}`)).to.equal(true);
     }
+    for (const { source } of [RELEASE, TAKE_BACK]) expect(source.startsWith(`\n${NOTE_RELEASE}`)).to.equal(true);
     for (const { source } of [EXTEND, HOLDS]) expect(source.startsWith(`\n${TAKE_MARK}`)).to.equal(true);
   });
 
