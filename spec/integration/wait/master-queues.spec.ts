@@ -4,7 +4,7 @@ import { KEPT, tokensFor } from '../../../lib/protocol/lockValue';
 import type { Script } from '../../../lib/master/Script';
 import { ACQUIRE } from '../../../lib/protocol/acquire';
 import { EXTEND } from '../../../lib/protocol/extend';
-import { channelOf, KEPT_MS, LEAVE } from '../../../lib/protocol/queue';
+import { channelOf, KEPT_MS, LEAVE, SIGN_MARK } from '../../../lib/protocol/queue';
 import { RELEASE, TAKE_BACK } from '../../../lib/protocol/release';
 import type { Master } from '../../support/Master';
 import { until } from '../../support/until';
@@ -54,6 +54,58 @@ describe('The queue of a master for a key', () => {
       await listener.subscribe(channelOf(instance));
     }
   }
+
+  describe('whose key has expired', () => {
+    const wait = async (...waiters: readonly string[]): Promise<void> => {
+      for (const [at, waiter] of waiters.entries()) await acquire(newToken(), waiter, 100_000 * (5 - at));
+      await master().command('DEL', 'key');
+    };
+    const [SIGNED, ALSO_SIGNED] = ['d', 'e'].map((letter) => SIGN_MARK + letter.repeat(11)) as [string, string];
+
+    it('keeps it for a waiter that came before the caller, and tells that one', async () => {
+      await listen(SIGNED, C);
+      await wait(SIGNED, C);
+
+      expect(await acquire(newToken(), C, 400_000)).to.deep.equal(['taken', KEPT_MS, 0]);
+      expect(await keptFor()).to.equal(KEPT + SIGNED);
+      await until(() => told.includes(`${SIGNED}:key`), 'it is told');
+    });
+
+    it('grants it to the first waiter', async () => {
+      await listen(SIGNED, C);
+      await wait(SIGNED, C);
+      expect(await acquire(newToken(), SIGNED, 500_000)).to.equal(1);
+    });
+
+    it('grants it to a caller that came before all waiters, and has lost its place', async () => {
+      await listen(SIGNED, C);
+      await wait(SIGNED);
+      expect(await acquire(newToken(), C, 900_000)).to.equal(1);
+    });
+
+    it('grants it to a caller that does not wait', async () => {
+      await listen(SIGNED);
+      await wait(SIGNED);
+      expect(await acquire(newToken())).to.equal(1);
+    });
+
+    it('passes waiters that do not listen, or did not ask again in time', async () => {
+      await listen(ALSO_SIGNED, C);
+      await wait(SIGNED, ALSO_SIGNED, C);
+      await master().command('DEL', `${QUEUE} ${ALSO_SIGNED}`);
+
+      expect(await acquire(newToken(), C, 300_000)).to.equal(1);
+    });
+
+    it('keeps it for the first waiter behind silent ones', async () => {
+      await listen(SIGNED, ALSO_SIGNED, C);
+      await wait(SIGNED, ALSO_SIGNED, C);
+      await master().command('DEL', `${QUEUE} ${SIGNED}`);
+
+      expect(await acquire(newToken(), C, 300_000)).to.deep.equal(['taken', KEPT_MS, 0]);
+      expect(await keptFor()).to.equal(KEPT + ALSO_SIGNED);
+    });
+  });
 
   it('gives each waiter its position', async () => {
     await listen(A, B);
