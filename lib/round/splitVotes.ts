@@ -50,6 +50,9 @@ export async function firstIn(
   own: string,
   passed: ReadonlySet<string>,
 ): Promise<string | null> {
+  // With a master that cannot vote, one refusal ends the round. The next answer may still split the votes.
+  if (votes.count('none') > 0 && !votes.isComplete && marksIn(votes.answers) <= 1)
+    await settlesWithin(votes.verdict(), SPLIT_MS);
   // Mostly one contender holds the lock, and the first answers agree on it. Otherwise the other answers count too.
   if (!votes.isComplete && marksIn(votes.answers) > 1) await settlesWithin(votes.complete(), SPLIT_MS);
   return firstOf(votes.answers, quorum, own, passed);

@@ -170,7 +170,7 @@ describe('Rounds', () => {
   });
 
   it('release a late grant without waiting for slower masters', async () => {
-    const rounds = roundsOf(3, 'taken', 'taken', 'dead', 'hung', 'hung');
+    const rounds = roundsOf(3, 'taken', 'taken', 'taken', 'hung', 'hung');
     const acquiring = rounds.acquire(['key'], TTL_MS, null);
     await settling();
     masters[3]?.wake('granting');

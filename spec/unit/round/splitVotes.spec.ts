@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { useFakeTimers } from 'sinon';
 import { MasterError } from '../../../lib/master/MasterError';
-import { firstOf, SPLIT_MS, untilDecided } from '../../../lib/round/splitVotes';
-import { GRANTED, type Answer, type Vote } from '../../../lib/round/Votes';
+import { firstIn, firstOf, SPLIT_MS, untilDecided } from '../../../lib/round/splitVotes';
+import { GRANTED, quorumOfGrants, Votes, type Answer, type Vote } from '../../../lib/round/Votes';
 
 const NOBODY: ReadonlySet<string> = new Set();
 const taken = (mark: string | null): Vote => ({ kind: 'taken', remainingMs: 1000, rank: null, mark, owner: '' });
@@ -37,6 +37,42 @@ describe('The first contender after split votes', () => {
     expect(first([taken('a'), GRANTED, taken('z')], new Set(['a']))).to.equal('m');
     expect(first([taken('a'), taken('b'), taken('c')], new Set(['a', 'b', 'c']))).to.equal(null);
     expect(first([GRANTED, taken('x'), taken('z')], new Set(['m']))).to.equal('m');
+  });
+});
+
+describe('The first contender while answers are under way', () => {
+  const round = (...cast: readonly Vote[]): readonly [Votes, Promise<string | null>] => {
+    const votes = new Votes(['a', 'b', 'c'], 2, quorumOfGrants);
+    for (const [index, vote] of cast.entries()) votes.cast(index, vote);
+    return [votes, firstIn(votes, 2, 'm', NOBODY)];
+  };
+
+  it('is determined where one master is away, and the refusal comes before the grant', async () => {
+    const [votes, first] = round(SILENT, taken('x'));
+    await new Promise(setImmediate);
+    votes.cast(2, GRANTED);
+    expect(await first).to.equal('m');
+  });
+
+  it('is determined where one of five is away, and both refusals come before the grants', async () => {
+    const votes = new Votes([...'abcde'], 3, quorumOfGrants);
+    for (const [index, vote] of [SILENT, taken('x'), taken('x')].entries()) votes.cast(index, vote);
+    const first = firstIn(votes, 3, 'm', NOBODY);
+    for (const index of [3, 4]) {
+      await new Promise(setImmediate);
+      votes.cast(index, GRANTED);
+    }
+    expect(await first).to.equal('m');
+  });
+
+  it('is none at once where the answers have decided the round', async () => {
+    const clock = useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    try {
+      expect(await round(taken('x'), taken('x'))[1]).to.equal(null);
+      expect(await round(SILENT, SILENT)[1]).to.equal(null);
+    } finally {
+      clock.restore();
+    }
   });
 });
 
