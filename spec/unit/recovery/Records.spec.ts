@@ -75,6 +75,21 @@ describe('The record of a master', () => {
     expect(records.signedMs).to.equal(signedMs);
   });
 
+  for (const [listened, writes, what] of [
+    ['former', 1, 'begins another life where its former master has resigned'],
+    ['before that', 0, 'goes on with its wait where the last one that voted was not its former master'],
+  ] as const) {
+    it(`of a successor ${what}`, async () => {
+      const lists = { [OWN]: knownList({ used: now(), replicated: { 'a:1': listened } }) };
+      const [records, reached, ask] = await reach(memory({ began: 'successor', succeeds: ['former'], lists }));
+      Object.assign(reached.master, { state: { kind: 'quarantined' }, resigned: async () => ['former'] });
+      ask.resetHistory();
+      await records.endSuccession(reached);
+
+      expect(ask.callCount).to.equal(writes);
+    });
+  }
+
   it('says nothing of the last sign of a list whose entry may be a copy', async () => {
     const used = earlier(1_000);
     const lists = { [OWN]: knownList({ state: 'known', used }), [OTHER]: knownList({ state: 'former', used }) };
