@@ -38,9 +38,11 @@ export class SlotMoves {
   #end(range: number): void {
     const { environment, nodes, ownership } = this;
     const source = ownership.ownerOf(range);
-    const first = this.#targets.get(range) as ClusterNode;
-    // The target may have failed, and has given its keys to its replica.
-    const target = first.self.follows === null ? first : (nodes[first.self.follows] as ClusterNode);
+    // The target may have failed, and has given its keys to its replica. So may that one.
+    const target = nodes.reduce(
+      (node) => nodes[node.self.follows ?? node.number] as ClusterNode,
+      this.#targets.get(range) as ClusterNode,
+    );
     if (!source.hears(target) || target.self.follows !== null) {
       environment.schedule(environment.nowMs + RETRY_MS, () => this.#end(range));
       return;
