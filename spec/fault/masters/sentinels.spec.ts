@@ -4,6 +4,7 @@ import { ConfigException, ConnectionException } from 'pip-services4-commons-node
 import type { References, RedisLock } from '../../../lib';
 import { thrownBy, useLocks, loggedInto } from '../../integration/lock/locks';
 import { RedisServer } from '../../support/RedisServer';
+import { replicate } from '../../support/replicate';
 import { SentinelServer } from '../../support/SentinelServer';
 import { until } from '../../support/until';
 
@@ -44,12 +45,7 @@ describe('Masters behind Sentinels', function () {
 
   async function startGroup(name: string): Promise<Group> {
     const [master, replica] = await Promise.all([RedisServer.start({ args: ARGS }), RedisServer.start({ args: ARGS })]);
-    await replica.command('REPLICAOF', '127.0.0.1', master.port);
-    await until(
-      async () => String(await replica.command('INFO', 'replication')).includes('master_link_status:up'),
-      'the replica follows its master',
-      FAILOVER_MS,
-    );
+    await replicate(master, replica);
     return { name, servers: [master, replica] };
   }
 

@@ -4,6 +4,7 @@ import type { MasterStatus, RedisLock } from '../../../lib';
 import { UNHURRIED, useLocks } from '../../integration/lock/locks';
 import { lifeOf, memoryOf } from '../../support/marks';
 import { RedisServer } from '../../support/RedisServer';
+import { replicate } from '../../support/replicate';
 import { SentinelServer } from '../../support/SentinelServer';
 import { until } from '../../support/until';
 
@@ -48,14 +49,7 @@ describe('After a failover', function () {
 
   async function startGroup(replicas: number): Promise<readonly RedisServer[]> {
     const servers = await Promise.all(Array.from({ length: 1 + replicas }, () => RedisServer.start({ args: ARGS })));
-    const [master, ...others] = servers;
-    for (const other of others) {
-      await other.command('REPLICAOF', '127.0.0.1', master?.port ?? 0);
-      await until(
-        async () => (await replicationOf(other)).includes('master_link_status:up'),
-        'the replica follows its master',
-      );
-    }
+    for (const other of servers.slice(1)) await replicate(servers[0] as RedisServer, other);
     return servers;
   }
 
@@ -184,6 +178,8 @@ describe('After a failover', function () {
     await allow(second);
     const lock = await open(LONG_GUARD_MS);
     await until(() => areReady([lock]), 'all masters are ready');
+    // The library waits for one replica alone. Without the record, the other one cannot know whom it succeeds.
+    await until(async () => (await lifeOf(second)) === (await lifeOf(first)), 'the second server has the record');
     await failOver(NAMES[0]);
     await until(() => masterOf(lock, 0).state !== 'ready', 'the second server is found');
     await until(() => areReady([lock]), 'all masters are ready again');
