@@ -297,7 +297,7 @@ export const DELIBERATE_FAULTS: readonly DeliberateFault[] = [
       later(100, acquire(2, { lockKind: 'reader', timeoutMs: 25_000 })),
       { afterMs: 100, kind: 'stop', client: 1, ms: 30_000 },
     ],
-    rewrite: (source) => source.replace(SIGN_ENDS, SIGN_ENDS.replace('keep)', '600000)')),
+    rewrite: (source) => source.replaceAll(SIGN_ENDS, SIGN_ENDS.replace('keep)', '600000)')),
   },
   {
     name: 'readers pass a writer that waits',
