@@ -15,6 +15,8 @@ export class QueueChecker {
   readonly #sinceMs = new Map<PendingCall, number>();
   /** Since when the process of each waiting call has worked. */
   readonly #wellSinceMs = new Map<PendingCall, number>();
+  /** Since when a much later reader has had the key of each waiting reader. */
+  readonly #passedMs = new Map<PendingCall, number>();
 
   constructor(
     private readonly environment: Environment,
@@ -27,8 +29,11 @@ export class QueueChecker {
     const { nowMs } = this.environment;
     const waits = this.clients.flatMap(({ calls }) => [...calls].filter(({ waitsFor }) => waitsFor !== null));
     const well = waits.filter(({ client }) => this.#isWell(client));
-    for (const sinceMs of [this.#sinceMs, this.#wellSinceMs]) {
+    for (const sinceMs of [this.#sinceMs, this.#wellSinceMs, this.#passedMs]) {
       for (const call of sinceMs.keys()) if (!well.includes(call)) sinceMs.delete(call);
+    }
+    for (const [call, passedMs] of this.#passedMs) {
+      if (nowMs - passedMs > TOGETHER_MS) this.#addPassed(call, 'a reader');
     }
     for (const call of well) {
       if (!this.#wellSinceMs.has(call)) this.#wellSinceMs.set(call, nowMs);
@@ -44,13 +49,18 @@ export class QueueChecker {
     }
   }
 
-  /** A lock goes to the one that has waited for longest. */
-  onGranted({ client, names, askedMs }: HeldLease): void {
+  /** A lock goes to the one that has waited for longest. Readers go in together, and any of them may hear of it first. */
+  onGranted({ client, names, askedMs, lockKind }: HeldLease): void {
     for (const [call, sinceMs] of this.#wellSinceMs) {
       if (askedMs - sinceMs <= MAX_MS || !call.waitsFor?.some((key) => names.includes(key))) continue;
-      const what = `${call.client.name}: ${call.name}, as ${call.lockKind}`;
-      this.violations.add('starved', `${what}, still waits, and ${client.name} came ${MAX_MS} ms later and went first`);
+      if (lockKind !== 'reader' || call.lockKind !== 'reader') this.#addPassed(call, client.name);
+      else if (!this.#passedMs.has(call)) this.#passedMs.set(call, this.environment.nowMs);
     }
+  }
+
+  #addPassed({ client, name, lockKind }: PendingCall, by: string): void {
+    const what = `${client.name}: ${name}, as ${lockKind}`;
+    this.violations.add('starved', `${what}, still waits, and ${by} came ${MAX_MS} ms later and went first`);
   }
 
   #isWell({ process, masters, isOpen }: Client): boolean {
@@ -79,3 +89,6 @@ function mayGo({ waitsFor, lockKind, client }: PendingCall, well: readonly Pendi
 
 /** A writer that is silent counts for 6 s at most. The rest is for the connections that were cut. */
 const MAX_MS = 9000;
+
+/** Readers that go in together need a few round trips. */
+const TOGETHER_MS = 100;
