@@ -1,4 +1,5 @@
 import { MARKER } from '../master/Script';
+import { CLOCK_MS } from './clock';
 import { FIELD_LENGTH, MARK_LENGTH, TAKE_MARK, UNSOUND } from './record';
 
 /**
@@ -6,38 +7,47 @@ import { FIELD_LENGTH, MARK_LENGTH, TAKE_MARK, UNSOUND } from './record';
  * another master, and before its copy arrives. Nobody would release that copy. So while locks are copied, the master notes
  * the tokens that it releases, and takes no copy of them. That is as if the release had come after the copy.
  *
- * The field `released` of the record has the life, and the beginning of each token. Where it is empty, nothing is noted.
+ * A note is a key beside the lock. Its value is the life: in another one, the master may have forgotten that a holder wrote
+ * the token again. Two fields of the record spare the work at other times. Each has a time by the master's clock:
+ *
+ * - `copying`: until when releases are noted; empty for not at all
+ * - `noted`: when the last note ends
  */
 
-/** Each step of a copy keeps so many notes. At twice as many, the copy seems to be over. */
-export const MOST_RELEASED = 250;
+/** The noting goes on for so many ms after a step of a copy, and the notes for as long again. Then its process counts as gone. */
+export const NOTED_MS = 2000;
 
-/** So much of a token is noted. It has more than 60 random bits, and is not the whole secret. */
-const NOTED_LENGTH = 23;
-
-const LIFE_LENGTH = MARK_LENGTH - FIELD_LENGTH;
+/** The beginning of a token has more than 60 random bits, and is not its whole secret. */
+const noteOf = (key: string, token: string): string => `${key} .. ' redlock:released:' .. string.sub(${token}, 1, 23)`;
 
 /** `REQUIRE_MEMORY` for a script that deletes tokens: the first argument, and all from the fifth on. */
 export const NOTE_RELEASE = `${TAKE_MARK}
-local known = mark ~= '' and redis.call('hmget', '${MARKER}', string.sub(mark, 1, ${FIELD_LENGTH}), 'released')
+local known = mark ~= '' and redis.call('hmget', '${MARKER}', string.sub(mark, 1, ${FIELD_LENGTH}), 'copying')
 if known and known[1] ~= string.sub(mark, ${FIELD_LENGTH + 1}, ${MARK_LENGTH}) then return { '${UNSOUND}' } end
 if known and known[2] and known[2] ~= '' then
-  local notes = known[2] .. string.sub(ARGV[1], 1, ${NOTED_LENGTH})
-  for i = 5, #ARGV do notes = notes .. string.sub(ARGV[i], 1, ${NOTED_LENGTH}) end
-  redis.pcall('hset', '${MARKER}', 'released', #notes > ${LIFE_LENGTH + 2 * MOST_RELEASED * NOTED_LENGTH} and '' or notes)
+  ${CLOCK_MS}
+  if clockMs() < (tonumber(known[2]) or 0) then
+    local endMs = known[2] + ${NOTED_MS}
+    local leftMs = string.format('%.0f', endMs - clockMs())
+    redis.pcall('hset', '${MARKER}', 'noted', string.format('%.0f', endMs))
+    for _, key in ipairs(KEYS) do
+      for i, token in ipairs(ARGV) do
+        if i == 1 or i >= 5 then redis.pcall('set', ${noteOf('key', 'token')}, known[1], 'PX', leftMs) end
+      end
+    end
+  else
+    redis.pcall('hset', '${MARKER}', 'copying', '')
+  end
 end
 `;
 
-/** For a step of a copy, with `life` and the field as `notes`: takes the released locks out of ARGV, from the fifth on. */
+/** For a step of a copy, with `life`, `tag` and `clockMs`: takes the released locks out of ARGV, from the fifth on. */
 export const LEAVE_OUT_RELEASED = `
--- A holder may have written its token again, and the master may have forgotten that.
-local noted = notes and string.sub(notes, 1, #life) == life and string.sub(notes, #life + 1) or ''
-redis.call('hset', '${MARKER}', 'released', life .. string.sub(noted, math.max(1, #noted - ${MOST_RELEASED * NOTED_LENGTH - 1})))
-if noted ~= '' and #ARGV > 4 then
-  local isReleased, count = {}, 4
-  for at = 1, #noted, ${NOTED_LENGTH} do isReleased[string.sub(noted, at, at + ${NOTED_LENGTH - 1})] = true end
+redis.call('hset', '${MARKER}', 'copying', string.format('%.0f', clockMs() + ${NOTED_MS}))
+if clockMs() < (tonumber(redis.call('hget', '${MARKER}', 'noted') or '') or 0) then
+  local count = 4
   for at = 5, #ARGV, 3 do
-    if not isReleased[string.sub(ARGV[at + 1], 1, ${NOTED_LENGTH})] then
+    if redis.pcall('get', ${noteOf('tag .. ARGV[at]', 'ARGV[at + 1]')}) ~= life then
       for part = 0, 2 do ARGV[count + part + 1] = ARGV[at + part] end
       count = count + 3
     end

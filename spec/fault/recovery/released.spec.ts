@@ -7,9 +7,10 @@ import { mergeLocks } from '../../../lib/protocol/mergeLocks';
 import type { StoredLock } from '../../../lib/protocol/readLocks';
 import { fieldOf } from '../../../lib/protocol/record';
 import { TAKE_BACK } from '../../../lib/protocol/release';
-import { MOST_RELEASED } from '../../../lib/protocol/releasedTokens';
+import { NOTED_MS } from '../../../lib/protocol/releasedTokens';
 import { now } from '../../../lib/recovery/Ages';
 import { standsOnAll, standsOnNone, useLocks } from '../../integration/lock/locks';
+import { keysOn } from '../../integration/wait/waiting';
 import { lifeOf, listsOf } from '../../support/marks';
 import { until } from '../../support/until';
 import { LONG, openSettled, serverAt, useServers } from '../memory/setup';
@@ -22,7 +23,11 @@ describe('A master that votes for one list, and gets the locks of another one', 
   beforeEach(async () => void (lock = await openSettled(locks, servers)));
 
   const target = () => serverAt(servers, 0);
-  const ask: Ask = ({ source }, keys, args) => target().command('EVAL', source, keys.length, ...keys, ...args);
+  /** After a step, the master notes releases for longer than a test takes. */
+  const ask: Ask = ({ source }, keys, args) => {
+    const patient = source.replace(`clockMs() + ${NOTED_MS}`, `clockMs() + ${LONG}`);
+    return target().command('EVAL', patient, keys.length, ...keys, ...args);
+  };
   /** One step of the process with the other list. Its first one has no locks. */
   const merge = async (...page: readonly StoredLock[]): Promise<void> => {
     const learning = { list: 'another list', life: await lifeOf(target()) };
@@ -38,11 +43,6 @@ describe('A master that votes for one list, and gets the locks of another one', 
   const release = async ([lease, { key }]: readonly [Lease, StoredLock]): Promise<void> => {
     await lease.release();
     await until(() => standsOnNone(servers, key), 'no master has the lock');
-  };
-  const releaseMany = async (count: number): Promise<void> => {
-    const keys = Array.from({ length: count }, (_, at) => `other ${at}`);
-    await Promise.all(keys.map(async (key) => (await lock.acquireLease('123', key, LONG)).release()));
-    await release(await hold('last'));
   };
 
   it('leaves out a lock that was released after it was read, and takes the others', async () => {
@@ -85,13 +85,12 @@ describe('A master that votes for one list, and gets the locks of another one', 
     expect(await target().command('GET', 'key')).to.equal(null);
   });
 
-  it('still does so after many steps with many releases', async () => {
-    for (let step = 0; step < 4; step += 1) {
-      await merge();
-      await releaseMany(MOST_RELEASED - 2);
-    }
+  it('still does so after many other releases', async () => {
+    await merge();
     const released = await hold('key');
     await release(released);
+    const keys = Array.from({ length: 1000 }, (_, at) => `other ${at}`);
+    await Promise.all(keys.map(async (key) => (await lock.acquireLease('123', key, LONG)).release()));
     await merge(released[1]);
 
     expect(await target().command('GET', 'key')).to.equal(null);
@@ -114,12 +113,20 @@ describe('A master that votes for one list, and gets the locks of another one', 
     expect(await target().command('GET', 'key')).to.equal(released[1].token);
   });
 
-  it('notes no releases before the first step, and stops after the last one', async () => {
-    await release(await hold('key'));
-    expect(await target().command('HGET', MARKER, 'released')).to.equal(null);
+  it('notes releases only while it gets copies, and forgets them', async () => {
+    const notes = (): Promise<readonly string[]> => keysOn([target()], '* redlock:released:*');
+    await release(await hold('before'));
+    expect(await notes()).to.deep.equal([]);
 
     await merge();
-    await releaseMany(2 * MOST_RELEASED + 1);
-    expect(await target().command('HGET', MARKER, 'released')).to.equal('');
+    await release(await hold('meanwhile'));
+    const [note = ''] = await notes();
+    expect(await target().command('PTTL', note)).to.be.within(1, LONG + NOTED_MS);
+
+    await target().command('DEL', note);
+    await target().command('HSET', MARKER, 'copying', 1);
+    await release(await hold('after'));
+    expect(await notes()).to.deep.equal([]);
+    expect(await target().command('HGET', MARKER, 'copying')).to.equal('');
   });
 });
