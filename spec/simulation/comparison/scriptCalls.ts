@@ -55,6 +55,7 @@ const place = fc.record({
   queueMs: fc.constant(UNIQUE_MS),
   keepMs: fc.constantFrom(0, 300_000),
   outlasted: fc.constantFrom('', '1'.repeat(8)),
+  hasYielded: fc.constantFrom(false, false, true),
 });
 /** How long a waiter has waited that returns to the queue, and how long the masters remember the queue. */
 const returnToQueue = fc.constantFrom(['', ''], ['', ''], [1_000_000, UNIQUE_MS]);
