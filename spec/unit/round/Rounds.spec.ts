@@ -23,6 +23,8 @@ class ScriptedMaster {
   readonly asked: { readonly command: Command; readonly token: string; readonly isWanted: () => boolean }[] = [];
   readonly tokens = new Set<string>();
   readonly orphans: string[] = [];
+  /** How often it was told that orphans may be due. */
+  prompts = 0;
   /** Called before each answer. */
   onAsked: (command: Command) => void = () => {};
   #answers: (() => void)[] = [];
@@ -44,6 +46,10 @@ class ScriptedMaster {
 
   addOrphan({ token }: OrphanedLock, ttlMs: number, hasRun: boolean): void {
     this.orphans.push(`${token} for ${ttlMs} ms, ${hasRun ? 'held' : 'perhaps'}`);
+  }
+
+  reclaimLater(): void {
+    this.prompts += 1;
   }
 
   /** Answers all open requests in their order. */
@@ -182,6 +188,26 @@ describe('Rounds', () => {
     masters[4]?.wake('granting');
     await rounds.idle();
     expect(masters[4]?.tokens.size).to.equal(0);
+  });
+
+  it('have an attempt deleted that no master has granted, and that one may have run', async () => {
+    const acquired = await roundsOf(2, 'taken', 'dead', 'cut').acquire(['key'], TTL_MS, null);
+
+    expect(acquired.kind).to.equal('no-quorum');
+    expect(masters[2]?.orphans).to.have.length(1);
+    expect(masters[2]?.prompts).to.equal(1);
+  });
+
+  it('do not wait for the release of an attempt that too few masters have answered', async () => {
+    const rounds = roundsOf(2, 'granting', 'cut', 'cut');
+    for (const master of masters.slice(1)) {
+      master.onAsked = (command) => void (command === 'release' && (master.behaviour = 'hung'));
+    }
+    expect((await rounds.acquire(['key'], TTL_MS, null)).kind).to.equal('no-quorum');
+    expect(masters[0]?.tokens.size).to.equal(0);
+
+    for (const master of masters) master.wake('dead');
+    await rounds.idle();
   });
 
   it('are idle after the last master has answered', async () => {
