@@ -17,6 +17,8 @@ export class QueueChecker {
   readonly #wellSinceMs = new Map<PendingCall, number>();
   /** Since when a much later reader has had the key of each waiting reader. */
   readonly #passedMs = new Map<PendingCall, number>();
+  /** When the process of each waiting call last held the same lock. Until then, the call had no place on the masters. */
+  readonly #heldMs = new Map<PendingCall, number>();
 
   constructor(
     private readonly environment: Environment,
@@ -29,7 +31,7 @@ export class QueueChecker {
     const { nowMs } = this.environment;
     const waits = this.clients.flatMap(({ calls }) => [...calls].filter(({ waitsFor }) => waitsFor !== null));
     const well = waits.filter(({ client }) => this.#isWell(client));
-    for (const sinceMs of [this.#sinceMs, this.#wellSinceMs, this.#passedMs]) {
+    for (const sinceMs of [this.#sinceMs, this.#wellSinceMs, this.#passedMs, this.#heldMs]) {
       for (const call of sinceMs.keys()) if (!well.includes(call)) sinceMs.delete(call);
     }
     for (const [call, passedMs] of this.#passedMs) {
@@ -37,6 +39,7 @@ export class QueueChecker {
     }
     for (const call of well) {
       if (!this.#wellSinceMs.has(call)) this.#wellSinceMs.set(call, nowMs);
+      if (this.#isHeldByOwn(call)) this.#heldMs.set(call, nowMs);
       if (!mayGo(call, well)) {
         this.#sinceMs.delete(call);
         continue;
@@ -51,7 +54,9 @@ export class QueueChecker {
 
   /** A lock goes to the one that has waited for longest. Readers go in together, and any of them may hear of it first. */
   onGranted({ client, names, askedMs, lockKind }: HeldLease): void {
-    for (const [call, sinceMs] of this.#wellSinceMs) {
+    for (const [call, wellMs] of this.#wellSinceMs) {
+      // Busy processes take turns.
+      const sinceMs = call.client === client ? wellMs : (this.#heldMs.get(call) ?? wellMs);
       if (askedMs - sinceMs <= MAX_MS || !call.waitsFor?.some((key) => names.includes(key))) continue;
       if (lockKind !== 'reader' || call.lockKind !== 'reader') this.#addPassed(call, client.name);
       else if (!this.#passedMs.has(call)) this.#passedMs.set(call, this.environment.nowMs);
@@ -61,6 +66,11 @@ export class QueueChecker {
   #addPassed({ client, name, lockKind }: PendingCall, by: string): void {
     const what = `${client.name}: ${name}, as ${lockKind}`;
     this.violations.add('starved', `${what}, still waits, and ${by} came ${MAX_MS} ms later and went first`);
+  }
+
+  #isHeldByOwn({ client, waitsFor, lockKind }: PendingCall): boolean {
+    const same = client.leases.filter((held) => held.lockKind === lockKind && held.names.join() === waitsFor?.join());
+    return same.some(({ lease }) => this.environment.readIn(client.process, () => lease.isValid()));
   }
 
   #isWell({ process, masters, isOpen }: Client): boolean {
