@@ -198,7 +198,7 @@ describe('Rounds', () => {
     expect(masters[2]?.prompts).to.equal(1);
   });
 
-  it('do not wait for the release of an attempt that too few masters have answered', async () => {
+  it('do not wait for silent masters to release an attempt that too few have answered', async () => {
     const rounds = roundsOf(2, 'granting', 'cut', 'cut');
     for (const master of masters.slice(1)) {
       master.onAsked = (command) => void (command === 'release' && (master.behaviour = 'hung'));
