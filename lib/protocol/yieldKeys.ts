@@ -3,13 +3,10 @@ import { HAND_OVER, KEPT_MS, READS, WAIT_IN_QUEUE } from './queue';
 /** A caller looks at so many waiters of a key. */
 export const MOST_EARLIER = 16;
 
-/** Whether this is the refusal of {@link YIELD_KEYS}, by the names of the holders in it. */
-export const isYield = (sharers: string | undefined): boolean => sharers !== undefined && /^,*$/.test(sharers);
-
 /**
  * For an acquire whose caller waits. Nobody hands over a lock that expires, so the nearest waiter would always be the next.
  * A caller that finds its keys free therefore hands one over, if a waiter for it came earlier and is not silent. The script
- * ends with a refusal then.
+ * ends with a refusal then. A place of a semaphore is not handed over: the waiter may know fewer places.
  *
  * That refusal names each key as free, not as kept. One master may lack a held lock for good, and the lock must not seem to move.
  */
@@ -24,7 +21,7 @@ for _, key in ipairs(KEYS) do
     local since = time[1] * 1000000 + time[2] - tonumber(waited) * 1000
     for at = 1, #oldest, 2 do
       if oldest[at] == waiter or tonumber(oldest[at + 1]) >= since then break end
-      if waitsForPlace(oldest[at]) ~= waitsForPlace(waiter) then break end
+      if waitsForPlace(oldest[at]) then break end
       if isListening(oldest[at]) and countsFor(key, oldest[at], waited) > 0 then
         for silent = 1, at - 2, 2 do leaveQueue(key, oldest[silent]) end
         handOver(key)
@@ -35,8 +32,7 @@ for _, key in ipairs(KEYS) do
       ${WAIT_IN_QUEUE}
       local rank, names = waitInQueue(key, waiter, waited, queueMs), ''
       for _ = 2, #KEYS do names = names .. ',' end
-      -- A semaphore may have more free places.
-      return { 'taken', placesOf(token) and 0 or ${KEPT_MS}, rank, '', '', false, false, names }
+      return { 'taken', ${KEPT_MS}, rank, '', '', false, false, names }
     end
   end
 end

@@ -52,3 +52,7 @@ export function holderIn({ answers }: Refused): string {
   for (const { vote } of answers) if (vote?.kind === 'taken' && vote.mark !== null) return vote.mark;
   return '';
 }
+
+/** Whether a master has given a free key to an earlier waiter. Then it names all keys as free. */
+export const hasYieldedIn = ({ answers }: Refused): boolean =>
+  answers.some(({ vote }) => vote?.kind === 'taken' && vote.sharers?.replaceAll(',', '') === '');

@@ -60,6 +60,17 @@ describe('A caller that finds a key free, for which another one has waited for l
     expect(lease.isValid()).to.equal(true);
   });
 
+  it('gets a place that is none for that one, which knows fewer', async () => {
+    const [holder, earlier, later] = [await open(), await open(), await open()];
+    await holder.acquireLease(null, 'key', LONG, { places: 1 });
+    await until(() => standsOnAll(masters, 'key redlock:place:1'), 'each master has the place');
+    void begun(earlier.acquireLease(null, 'key', LONG, { places: 1, timeout: LONG }));
+    await untilWaiting(masters, 'key');
+
+    const lease = await soon(later.acquireLease(null, 'key', LONG, { places: 2, timeout: LONG }), 'it has a place');
+    expect(lease.isValid()).to.equal(true);
+  });
+
   it('gets it with one attempt where that one waits for a semaphore with the same name', async () => {
     const [holder, earlier, later] = [await open(), await open(NO_POLLING), await open()];
     const wanted = { places: 1, timeout: LONG };
