@@ -7,8 +7,10 @@ import { FIELD_LENGTH, MARK_LENGTH, TAKE_MARK, UNSOUND } from './record';
  * another master, and before its copy arrives. Nobody would release that copy. So while locks are copied, the master notes
  * the tokens that it releases, and takes no copy of them. That is as if the release had come after the copy.
  *
- * A note is a key beside the lock. Its value is the life: in another one, the master may have forgotten that a holder wrote
- * the token again. Two fields of the record spare the work at other times. Each has a time by the master's clock:
+ * A note is a key of its own, and needs the rights to the queues. Its value is the life: in another one, the master may have
+ * forgotten that a holder wrote the token again.
+ *
+ * Two fields of the record spare the work at other times. Each has a time by the master's clock:
  *
  * - `copying`: until when releases are noted; empty for not at all
  * - `noted`: when the last note ends
@@ -17,8 +19,9 @@ import { FIELD_LENGTH, MARK_LENGTH, TAKE_MARK, UNSOUND } from './record';
 /** The noting goes on for so many ms after a step of a copy, and the notes for as long again. Then its process counts as gone. */
 export const NOTED_MS = 2000;
 
-/** The beginning of a token has more than 60 random bits, and is not its whole secret. */
-const noteOf = (key: string, token: string): string => `${key} .. ' redlock:released:' .. string.sub(${token}, 1, 23)`;
+/** No lock has such a name, and no queue. The beginning of a token has more than 60 random bits, and is not its whole secret. */
+const noteOf = (key: string, token: string): string =>
+  `'${'redlock:waiting:'.repeat(3)}' .. ${key} .. ' released ' .. string.sub(${token}, 1, 23)`;
 
 /** `REQUIRE_MEMORY` for a script that deletes tokens: the first argument, and all from the fifth on. */
 export const NOTE_RELEASE = `${TAKE_MARK}

@@ -114,7 +114,7 @@ describe('A master that votes for one list, and gets the locks of another one', 
   });
 
   it('notes releases only while it gets copies, and forgets them', async () => {
-    const notes = (): Promise<readonly string[]> => keysOn([target()], '* redlock:released:*');
+    const notes = (): Promise<readonly string[]> => keysOn([target()], 'redlock:waiting:* released *');
     await release(await hold('before'));
     expect(await notes()).to.deep.equal([]);
 
@@ -122,6 +122,8 @@ describe('A master that votes for one list, and gets the locks of another one', 
     await release(await hold('meanwhile'));
     const [note = ''] = await notes();
     expect(await target().command('PTTL', note)).to.be.within(1, LONG + NOTED_MS);
+
+    expect(await keysOn([target()], 'meanwhile*')).to.deep.equal([]);
 
     await target().command('DEL', note);
     await target().command('HSET', MARKER, 'copying', 1);
