@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { addressesOf, standsOnAll, UNHURRIED, useLocks } from '../../integration/lock/locks';
 import type { RedisServer } from '../../support/RedisServer';
+import { replicate } from '../../support/replicate';
 import { TcpSwitch } from '../../support/TcpSwitch';
 import { until } from '../../support/until';
 import { Contender } from '../recovery/fixtures/Contender';
@@ -38,10 +39,7 @@ describe('A replica that is started anew as a master', function () {
 
   it('has no vote for the guard, since the former master may still vote', async () => {
     const [master, , , replica] = [0, 1, 2, 3].map((index) => serverAt(servers, index));
-    await replica?.command('REPLICAOF', '127.0.0.1', master?.port ?? 0);
-    const isInStep = async (): Promise<boolean> =>
-      String(await replica?.command('INFO', 'replication')).includes('master_link_status:up');
-    await until(isInStep, 'the replica is in step');
+    await replicate(serverAt(servers, 0), serverAt(servers, 3));
     const name = await TcpSwitch.start(master?.port ?? 0);
     try {
       const places = [name, ...servers.slice(1, 3)];
