@@ -119,38 +119,47 @@ describe('A set of masters', function () {
     expect(await Promise.all(servers.map(memoryOf))).to.deep.equal(before);
   });
 
-  it('that is new works as soon as its last master has started, where another set began without one', async () => {
-    await serverAt(2).kill();
-    await (await locks.open(configOf({ key_prefix: 'a:' }))).close('123');
-    await serverAt(2).restartEmpty();
-    const proxy = await TcpProxy.start(serverAt(1).port);
-    // The lock is patient for a second, and a busy machine may need longer to connect. So its clock is slow.
-    const [now, startedMs] = [performance.now.bind(performance), performance.now()];
-    const clock = stub(performance, 'now').callsFake(() => startedMs + (now() - startedMs) / SLOWER);
-    try {
-      proxy.refuse();
-      const [first, , third] = addressesOf(servers);
-      const config = configAt([first, { host: '127.0.0.1', port: proxy.port }, third].flatMap((one) => one ?? []));
-      const { warnings, references } = listen();
-      const lock = locks.create(config, references);
-      const opened = lock.open('123');
-      for (const index of [0, 2]) {
-        await until(async () => (await listsOf(serverAt(index))).length === (index === 0 ? 2 : 1), 'it has answered');
+  for (const farMs of [0, 40])
+    it(`that is new works as soon as its last master has started, where another set began without one, ${farMs} ms away`, async () => {
+      // A far master has learned the list long before it has its vote.
+      const far = await TcpProxy.start(serverAt(0).port);
+      const proxy = await TcpProxy.start(serverAt(1).port);
+      const [first, late] = [far, proxy].map(({ port }) => ({ host: '127.0.0.1', port }));
+      const [, second, third] = addressesOf(servers);
+      const configWith = (middle?: object, options?: object): Record<string, unknown> =>
+        configAt(
+          [first, middle, third].flatMap((one) => one ?? []),
+          options,
+        );
+      await serverAt(2).kill();
+      await (await locks.open(configWith(second, { key_prefix: 'a:' }))).close('123');
+      await serverAt(2).restartEmpty();
+      // The lock is patient for a second, and a busy machine may need longer to connect. So its clock is slow.
+      const [now, startedMs] = [performance.now.bind(performance), performance.now()];
+      const clock = stub(performance, 'now').callsFake(() => startedMs + (now() - startedMs) / SLOWER);
+      try {
+        proxy.refuse();
+        const { warnings, references } = listen();
+        const lock = locks.create(configWith(late), references);
+        const opened = lock.open('123');
+        for (const index of [0, 2]) {
+          await until(async () => (await listsOf(serverAt(index))).length === (index === 0 ? 2 : 1), 'it has answered');
+        }
+        await until(() => warnings.some((message) => message.includes(': unreachable (')), 'the second is not there');
+        // The third is known to have lost its memory long before the second may vote.
+        proxy.delay(50 / SLOWER);
+        far.delay(farMs);
+        await proxy.accept();
+        await opened;
+        await until(() => statesOf(lock)[1] === 'ready', 'the second votes');
+        clock.restore();
+        await until(() => statesOf(lock).every((state) => state === 'ready'), 'all masters are ready');
+        expect(warnings.filter((message) => message.includes('quarantined'))).to.deep.equal([]);
+      } finally {
+        clock.restore();
+        await Promise.all([far.close(), proxy.close()]);
       }
-      await until(() => warnings.some((message) => message.includes(': unreachable (')), 'the second is not there');
-      // The third is known to have lost its memory long before the second may vote.
-      proxy.delay(50 / SLOWER);
-      await proxy.accept();
-      await opened;
-      await until(() => statesOf(lock)[1] === 'ready', 'the second votes');
-      clock.restore();
-      await until(() => statesOf(lock).every((state) => state === 'ready'), 'all masters are ready');
-      expect(warnings.filter((message) => message.includes('quarantined'))).to.deep.equal([]);
-    } finally {
-      clock.restore();
-      await proxy.close();
-    }
-  });
+    });
 
   it('counts the time without its memory before open gives up: a process may start again and again', async () => {
     const options = { restart_guard: 1000, connect_timeout: 10_000 };
