@@ -3,13 +3,15 @@ import type { EventReader, Gauges, LockEvent } from './LockEvent';
 
 /** Each event has a counter by its name. */
 export function countIn(counters: ICounters): EventReader {
+  // Each lock has several events, and the next holder waits while they are counted.
+  const names: Partial<Record<LockEvent['kind'], string>> = {};
   return (event) => {
     if (event.kind === 'gauges') {
       return settled(valuesIn(event.gauges).map(([name, value]) => counters.last(counterOf(name), value)));
     }
     if (event.kind === 'warning') return;
-    const times = timesIn(event).map(([name, ms]) => counters.stats(counterOf(name), ms));
-    return settled([...times, counters.incrementOne(counterOf(event.kind))]);
+    const times = timesIn(event).map(([name, ms]) => counters.stats(name, ms));
+    return settled([...times, counters.incrementOne((names[event.kind] ??= counterOf(event.kind)))]);
   };
 }
 
@@ -17,16 +19,17 @@ export function countIn(counters: ICounters): EventReader {
 const counterOf = (name: string): string => `redlock.${name.replaceAll(/[^\w.]/g, '_')}`;
 
 /** Counters of other packages may return promises. */
-const settled = (results: readonly unknown[]): Promise<unknown> => Promise.all(results);
+const settled = (results: readonly unknown[]): Promise<unknown> | undefined =>
+  results.some((result) => result !== undefined) ? Promise.all(results) : undefined;
 
 type Measurement = readonly [name: string, value: number];
 
 function timesIn(event: LockEvent): readonly Measurement[] {
-  if (event.kind === 'released') return [['hold_time', event.heldMs]];
+  if (event.kind === 'released') return [['redlock.hold_time', event.heldMs]];
   if (event.kind !== 'acquired') return [];
   return [
-    ['acquire_time', event.tookMs],
-    ['wait_time', event.waitedMs],
+    ['redlock.acquire_time', event.tookMs],
+    ['redlock.wait_time', event.waitedMs],
   ];
 }
 

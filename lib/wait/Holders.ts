@@ -8,8 +8,8 @@ type News = 'same' | 'changed' | 'free';
 
 /** The holders that each master has named last. Masters may differ for good, and one alone may have had another attempt. */
 export class Holders {
-  /** By the address of the master, for each key. */
-  readonly #named = new Map<string, readonly string[]>();
+  /** The last refusal of each master, by its address. */
+  readonly #last = new Map<string, Taken>();
   /** The numbers of the keys that have gone on since all of them last had. */
   readonly #changed = new Set<number>();
 
@@ -18,6 +18,8 @@ export class Holders {
     const compared = answers.flatMap(({ address, vote }) =>
       vote?.kind === 'taken' ? this.#compare(address, vote) : [],
     );
+    // Most calls are refused only once.
+    if (compared.length === 0) return false;
     // One master may keep a lock of nobody. So half of them are enough, unless all others are down.
     const unknown = Number(answers.some(({ vote }) => vote === null || vote.kind === 'granted'));
     const keys = compared[0]?.length ?? 0;
@@ -26,18 +28,19 @@ export class Holders {
       const isOn = twice('changed') + twice('free') > compared.length || twice('changed') + unknown > compared.length;
       if (isOn) this.#changed.add(key);
     }
-    if (keys === 0 || this.#changed.size < keys) return false;
+    if (this.#changed.size < keys) return false;
     this.#changed.clear();
     return true;
   }
 
   /** What is new on one master; nothing after its first answer. */
-  #compare(address: string, { sharers, mark, remainingMs, semaphore }: Taken): readonly (readonly News[])[] {
-    const [former, named] = [this.#named.get(address), sharers?.split(',') ?? [mark ?? '']];
-    this.#named.set(address, named);
-    if (former === undefined) return [];
+  #compare(address: string, taken: Taken): readonly (readonly News[])[] {
+    const last = this.#last.get(address);
+    this.#last.set(address, taken);
+    if (last === undefined) return [];
+    const [former, named] = [namesIn(last), namesIn(taken)];
     // Other data may begin like a key that is kept. Of a semaphore, masters tell the time of a holder.
-    const isEndless = remainingMs === null && semaphore === undefined;
+    const isEndless = taken.remainingMs === null && taken.semaphore === undefined;
     const newsOf = (name: string, key: number): News => {
       // Between two holders, a key is kept for the next one. A caller may meet that moment each time.
       if (name !== former[key] || (name === KEPT && !isEndless)) return 'changed';
@@ -46,6 +49,9 @@ export class Holders {
     return [named.map(newsOf)];
   }
 }
+
+/** The holders of each key. */
+const namesIn = ({ sharers, mark }: Taken): readonly string[] => sharers?.split(',') ?? [mark ?? ''];
 
 /** Names the holder that an attempt has met; empty where it is not known. */
 export function holderIn({ answers }: Refused): string {
