@@ -10,6 +10,7 @@ export class Ages {
   /** By the name of the thing: for how long it had lasted at a moment of this process, and when it was last missing. */
   readonly #seen = new Map<string, { readonly ms: number; readonly atMs: number; readonly missedMs: number }>();
   #readMs = -Infinity;
+  readonly #machine = machineId();
 
   /** Call this as soon as the reply is there. What was noted of a list or in a claim has itself as its name. */
   see({ life, lasted, lists }: Memory, claim: string, clockMs: number): void {
@@ -27,7 +28,7 @@ export class Ages {
       const toldMs = seen.sign === used.uptimeMs ? Math.min(clockMs - seen.atMs, atMs - missedMs) : 0;
       // A master remembers for a list only by a sign of this life.
       const signs = Object.values(lists).map((one) => (name === life && one.state === 'known' ? this.ms(one.used) : 0));
-      const ms = Math.max(this.ms(name), lasted.ms + (passedSince(lasted) ?? 0), toldMs, ...signs);
+      const ms = Math.max(this.ms(name), lasted.ms + (passedSince(lasted, this.#machine) ?? 0), toldMs, ...signs);
       this.#seen.set(name, { ms, atMs, missedMs });
     }
     this.#readMs = atMs;
@@ -39,7 +40,8 @@ export class Ages {
    */
   mostMs(moment: Moment): number {
     const sinceMissedMs = performance.now() - (this.#seen.get(JSON.stringify(moment))?.missedMs ?? -Infinity);
-    return Math.max(this.ms(moment), passedSince(moment) ?? Math.min(sinceMissedMs, Date.now() - moment.wallMs));
+    const passedMs = passedSince(moment, this.#machine) ?? Math.min(sinceMissedMs, Date.now() - moment.wallMs);
+    return Math.max(this.ms(moment), passedMs);
   }
 
   /** In ms; 0 for what this process has not seen. */
@@ -49,19 +51,17 @@ export class Ages {
   }
 }
 
-/** The present moment. */
-export function now(): Moment {
-  return { machine: machineId(), uptimeMs: Number(process.hrtime.bigint() / 1_000_000n), wallMs: Date.now() };
+export function now(machine = machineId()): Moment {
+  return { machine, uptimeMs: Number(process.hrtime.bigint() / 1_000_000n), wallMs: Date.now() };
 }
 
 /**
  * How much time has passed since a moment, at the least, in ms; null where another machine has noted it. A wall clock may be set,
  * and a copy of a virtual machine may have another monotonic clock. So the smaller difference counts, and no clock decides alone.
  */
-export function passedSince({ machine, uptimeMs, wallMs }: Moment): number | null {
-  const present = now();
-  if (machine === '' || machine !== present.machine) return null;
-  return Math.max(0, Math.min(present.uptimeMs - uptimeMs, present.wallMs - wallMs));
+export function passedSince({ machine, uptimeMs, wallMs }: Moment, own = machineId()): number | null {
+  if (machine === '' || machine !== own) return null;
+  return Math.max(0, Math.min(now(own).uptimeMs - uptimeMs, Date.now() - wallMs));
 }
 
 /** Containers of one machine have the same clock, unless they have a time namespace of their own. */
