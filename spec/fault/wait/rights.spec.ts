@@ -1,9 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
+import { Redis } from 'ioredis';
 import { ConflictException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../../lib';
+import { ACQUIRE } from '../../../lib/protocol/acquire';
 import { placeOf } from '../../../lib/protocol/lockKind';
 import { tokensFor } from '../../../lib/protocol/lockValue';
+import { channelOf } from '../../../lib/protocol/queue';
 import { addressesOf, loggedInto, thrownBy, UNHURRIED, useLocks } from '../../integration/lock/locks';
 import {
   acquireEverywhere,
@@ -91,6 +94,27 @@ describe('A waiter', () => {
       const [holder, waiter] = [await open(), await open()];
       await holder.acquireLock('123', 'held', LONG);
       await thrownBy(waiter.acquireLock('123', 'held', LONG, 60), ConflictException, 'LOCK_TIMEOUT');
+    });
+  }
+
+  for (const command of ['publish', 'zpopmin']) {
+    it(`is told to poll without the right to ${command.toUpperCase()}: behind others, when it asks again`, async () => {
+      await permit([...ALL, `-${command}`]);
+      const client = new Redis({ port: servers[0]?.port ?? 0, username: 'app', password: PASSWORD, protocol: 3 });
+      try {
+        const [first, second] = ['a'.repeat(12), 'b'.repeat(12)];
+        const newToken = tokensFor('somebody');
+        await client.set('key', newToken());
+        await client.subscribe(channelOf(first), channelOf(second));
+        const rankOf = async (waiter: string): Promise<unknown> => {
+          const reply = await client.eval(ACQUIRE.source, 1, 'key', newToken(), LONG, '', waiter, 0, LONG, 0, '', '');
+          return (reply as readonly unknown[])[2];
+        };
+
+        expect([await rankOf(first), await rankOf(second), await rankOf(second)]).to.deep.equal([-1, 1, -1]);
+      } finally {
+        client.disconnect();
+      }
     });
   }
 
