@@ -4,6 +4,15 @@ import { afterSockets, Timer } from './timers';
 const IDLE_MS = 100;
 
 /**
+ * An idle connection is doubted when this part of the time limit is left without a reply. A master may stand still for a moment,
+ * and is to have most of its time. The rest is for a second try on a new connection.
+ */
+const REST = 1 / 3;
+
+/** Takes the rest of the time limit, in ms. */
+export type OnDoubt = (restMs: number) => unknown;
+
+/**
  * The deadlines of the commands in flight on one connection. Redis answers in order, and all commands have the same
  * time limit. So one queue and one timer serve all of them.
  *
@@ -19,6 +28,8 @@ export class Deadlines {
   /** Cancels the timer; null while none runs. */
   #cancel: (() => void) | null = null;
   #timer: Timer | null = null;
+  /** Of the oldest command, until it is called. */
+  #onDoubt: OnDoubt | null = null;
 
   constructor(
     private readonly limitMs: number,
@@ -37,9 +48,14 @@ export class Deadlines {
     return this.count === 0 && this.lastReplyMs !== null && performance.now() - this.lastReplyMs > IDLE_MS;
   }
 
-  /** A command was sent. */
-  start(): void {
+  /**
+   * A command was sent.
+   *
+   * @param onDoubt for the first command on an idle connection: is called where it has had no reply for most of its time
+   */
+  start(onDoubt: OnDoubt | null = null): void {
     const nowMs = performance.now();
+    this.#onDoubt ??= onDoubt;
     // A test has given the timers back, and perhaps the clock. So the times of the commands in flight mean nothing any more.
     if (this.#timer?.isLost === true) {
       this.#stopTimer();
@@ -61,6 +77,7 @@ export class Deadlines {
     const startedMs = this.#startedMs[this.#oldest];
     if (startedMs === undefined) return 0;
     this.#oldest += 1;
+    this.#onDoubt = null;
     // `shift` would move all the others for each reply. A master that hung may have thousands to answer.
     if (2 * this.#oldest >= this.#startedMs.length) {
       this.#startedMs.splice(0, this.#oldest);
@@ -75,7 +92,7 @@ export class Deadlines {
   /** The connection and its commands are lost. */
   clear(): void {
     this.#startedMs.length = this.#oldest = 0;
-    this.lastReplyMs = null;
+    this.lastReplyMs = this.#onDoubt = null;
     this.#stopTimer();
   }
 
@@ -86,9 +103,14 @@ export class Deadlines {
     if (startedMs === undefined) return;
     const leftMs = startedMs + this.limitMs - performance.now();
     if (leftMs > 0) {
-      const timer = new Timer(() => this.#startTimer(), Math.ceil(leftMs));
+      // Also for a command that is not doubted: the timer runs on, and the next command may be.
+      const untilDoubtMs = leftMs - REST * this.limitMs;
+      const timer = new Timer(() => this.#startTimer(), Math.ceil(untilDoubtMs > 0 ? untilDoubtMs : leftMs));
       this.#timer = timer;
       this.#cancel = () => timer.clear();
+      if (untilDoubtMs > 0) return;
+      this.#onDoubt?.(REST * this.limitMs);
+      this.#onDoubt = null;
       return;
     }
     // After this process has stood still, timers run before sockets are read. The reply may be there already.

@@ -82,6 +82,41 @@ describe('Deadlines', () => {
     expect(await expirations()).to.equal(1);
   });
 
+  for (const [former, tookMs, idleMs] of [
+    ['was answered at once', 0, 10],
+    ['was answered late', 70, 0],
+    ['is long ago', 0, 10 * LIMIT_MS],
+  ] as const) {
+    it(`doubt a connection once, after two thirds of the time, where the command before ${former}`, async () => {
+      const onDoubt = spy();
+      deadlines.start();
+      time.tick(tookMs);
+      deadlines.end();
+      time.tick(idleMs);
+      deadlines.start(onDoubt);
+      deadlines.start();
+      time.tick(66);
+      expect(onDoubt.args).to.deep.equal([]);
+
+      time.tick(1);
+      expect(onDoubt.args).to.deep.equal([[(1 / 3) * LIMIT_MS]]);
+      time.tick(33);
+      expect([onDoubt.callCount, await expirations()]).to.deep.equal([1, 1]);
+    });
+  }
+
+  for (const how of ['end', 'clear'] as const) {
+    it(`doubt no later command after the ${how} of the first one`, () => {
+      const onDoubt = spy();
+      deadlines.start(onDoubt);
+      deadlines[how]();
+      deadlines.start();
+      time.tick(LIMIT_MS);
+
+      expect(onDoubt.args).to.deep.equal([]);
+    });
+  }
+
   it('ignore a command that is written after its connection has closed', () => {
     deadlines.start();
     deadlines.clear();
