@@ -71,6 +71,8 @@ export class Votes {
   /** Called when the last master has voted. That may be long after the verdict. */
   onComplete: (() => void) | null = null;
   readonly #votes: (Vote | null)[];
+  /** Null where nobody has asked for them since the last vote. A refusal looks at them several times. */
+  #answers: readonly Answer[] | null = null;
   readonly #counts: Record<Vote['kind'] | 'pending', number>;
   /** Called after each vote. */
   readonly #waiting: (() => void)[] = [];
@@ -101,7 +103,7 @@ export class Votes {
 
   /** The answers so far, one for each master. */
   get answers(): readonly Answer[] {
-    return this.addresses.map((address, index) => ({ address, vote: this.#votes[index] ?? null }));
+    return (this.#answers ??= this.addresses.map((address, index) => ({ address, vote: this.#votes[index] ?? null })));
   }
 
   get isComplete(): boolean {
@@ -116,6 +118,7 @@ export class Votes {
   /** Counts the vote of one master. */
   cast(index: number, vote: Vote): void {
     this.#votes[index] = vote;
+    this.#answers = null;
     this.#counts[vote.kind] += 1;
     this.#counts.pending -= 1;
     for (const look of this.#waiting) look();

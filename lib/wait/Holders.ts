@@ -15,9 +15,13 @@ export class Holders {
 
   /** Whether the lock has gone on, each of its keys: to another holder, or one of several has come or gone. */
   haveChanged(answers: readonly Answer[]): boolean {
-    const compared = answers.flatMap(({ address, vote }) =>
-      vote?.kind === 'taken' ? this.#compare(address, vote) : [],
-    );
+    const compared: (readonly News[])[] = [];
+    for (const { address, vote } of answers) {
+      if (vote?.kind !== 'taken') continue;
+      const last = this.#last.get(address);
+      this.#last.set(address, vote);
+      if (last !== undefined) compared.push(newsIn(vote, last));
+    }
     // Most calls are refused only once.
     if (compared.length === 0) return false;
     // One master may keep a lock of nobody. So half of them are enough, unless all others are down.
@@ -32,22 +36,18 @@ export class Holders {
     this.#changed.clear();
     return true;
   }
+}
 
-  /** What is new on one master; nothing after its first answer. */
-  #compare(address: string, taken: Taken): readonly (readonly News[])[] {
-    const last = this.#last.get(address);
-    this.#last.set(address, taken);
-    if (last === undefined) return [];
-    const [former, named] = [namesIn(last), namesIn(taken)];
-    // Other data may begin like a key that is kept. Of a semaphore, masters tell the time of a holder.
-    const isEndless = taken.remainingMs === null && taken.semaphore === undefined;
-    const newsOf = (name: string, key: number): News => {
-      // Between two holders, a key is kept for the next one. A caller may meet that moment each time.
-      if (name !== former[key] || (name === KEPT && !isEndless)) return 'changed';
-      return name === '' && named.length > 1 ? 'free' : 'same';
-    };
-    return [named.map(newsOf)];
-  }
+/** What is new on one master, for each key. */
+function newsIn(taken: Taken, last: Taken): readonly News[] {
+  const former = namesIn(last);
+  // Other data may begin like a key that is kept. Of a semaphore, masters tell the time of a holder.
+  const isEndless = taken.remainingMs === null && taken.semaphore === undefined;
+  return namesIn(taken).map((name, key, named) => {
+    // Between two holders, a key is kept for the next one. A caller may meet that moment each time.
+    if (name !== former[key] || (name === KEPT && !isEndless)) return 'changed';
+    return name === '' && named.length > 1 ? 'free' : 'same';
+  });
 }
 
 /** The holders of each key. */
