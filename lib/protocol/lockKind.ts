@@ -48,6 +48,9 @@ export function withPlaces(names: readonly string[], [key = '']: readonly string
 /** The name of the semaphore that a key belongs to; the key itself where it is none of a semaphore. */
 export const nameOf = (key: string): string => (key.includes(PLACE) ? key.slice(0, key.indexOf(PLACE)) : key);
 
+/** Begins the names of keys beside a lock. They need the rights to the queues. No lock has such a name, no queue, and no semaphore. */
+export const BESIDE_LOCK = 'redlock:waiting:'.repeat(3);
+
 /** For scripts: the queue for a key. All places of a semaphore have one. */
 export const QUEUE_OF = `
 local function queueOf(key)

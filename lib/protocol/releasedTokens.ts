@@ -1,5 +1,6 @@
 import { MARKER } from '../master/Script';
 import { CLOCK_MS } from './clock';
+import { BESIDE_LOCK } from './lockKind';
 import { FIELD_LENGTH, MARK_LENGTH, TAKE_MARK, UNSOUND } from './record';
 
 /**
@@ -19,9 +20,9 @@ import { FIELD_LENGTH, MARK_LENGTH, TAKE_MARK, UNSOUND } from './record';
 /** The noting goes on for so many ms after a step of a copy, and the notes for as long again. Then its process counts as gone. */
 export const NOTED_MS = 2000;
 
-/** No lock has such a name, and no queue. The beginning of a token has more than 60 random bits, and is not its whole secret. */
+/** The beginning of a token has more than 60 random bits, and is not its whole secret. */
 const noteOf = (key: string, token: string): string =>
-  `'${'redlock:waiting:'.repeat(3)}' .. ${key} .. ' released ' .. string.sub(${token}, 1, 23)`;
+  `'${BESIDE_LOCK}' .. ${key} .. ' released ' .. string.sub(${token}, 1, 23)`;
 
 /** `REQUIRE_MEMORY` for a script that deletes tokens: the first argument, and all from the fifth on. */
 export const NOTE_RELEASE = `${TAKE_MARK}

@@ -1,5 +1,5 @@
 import { CLOCK_MS } from './clock';
-import { KIND_OF } from './lockKind';
+import { BESIDE_LOCK, KIND_OF } from './lockKind';
 import { HEAD_LENGTH, IS_TOKEN, SECRET_LENGTH } from './lockValue';
 import { numberAt } from './nameReaders';
 
@@ -56,9 +56,8 @@ local function eachToken(value, visit)
   end
 end
 
--- No lock has such a name, no queue, and no semaphore.
 local function endsOf(key)
-  return 'redlock:waiting:redlock:waiting:redlock:waiting:' .. key
+  return '${BESIDE_LOCK}' .. key
 end
 local function indexOf(key)
   return 'redlock:waiting:' .. endsOf(key)

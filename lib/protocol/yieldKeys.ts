@@ -1,4 +1,4 @@
-import { HAND_OVER, KEPT_MS, READS, WAIT_IN_QUEUE } from './queue';
+import { HAND_OVER, KEPT_MS, READS, WAIT_BEGAN, WAIT_IN_QUEUE } from './queue';
 
 /** A caller looks at so many waiters of a key. */
 export const MOST_EARLIER = 16;
@@ -18,7 +18,7 @@ for _, key in ipairs(KEYS) do
     if time['err'] or redis.pcall('exists', unpack(KEYS)) ~= 0 then break end
     ${HAND_OVER}
     ${READS}
-    local since = time[1] * 1000000 + time[2] - tonumber(waited) * 1000
+    local since = ${WAIT_BEGAN}
     for at = 1, #oldest, 2 do
       if oldest[at] == waiter or tonumber(oldest[at + 1]) >= since then break end
       if waitsForPlace(oldest[at]) then break end
