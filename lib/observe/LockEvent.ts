@@ -72,3 +72,8 @@ export type LockEvent =
 
 /** Reads events. It may return a promise; a rejection is dropped. */
 export type EventReader = (event: LockEvent) => unknown;
+
+/** Takes what a component of another package has returned. That may be a promise. */
+export function dropRejection(result: unknown): void {
+  if (result !== undefined) Promise.resolve(result).catch(() => {});
+}

@@ -2,7 +2,7 @@ import { Descriptor } from '../contract/Descriptor';
 import { findComponents, type IReferences } from '../contract/References';
 import type { ICounters, ILogger, ITracer } from '../contract/component';
 import { publish, traceIn } from './tracing';
-import type { EventReader, Gauges, LockEvent } from './LockEvent';
+import { dropRejection, type EventReader, type Gauges, type LockEvent } from './LockEvent';
 import { logTo, warnProcess } from './logging';
 import { countIn } from './metrics';
 
@@ -35,8 +35,7 @@ export class Observer {
   emit(event: LockEvent): void {
     for (const read of this.#readers) {
       try {
-        const result = read(event);
-        if (result !== undefined) Promise.resolve(result).catch(() => {});
+        dropRejection(read(event));
       } catch {
         // Nobody can be told about a broken reader.
       }

@@ -1,5 +1,5 @@
 import type { ICounters } from '../contract/component';
-import type { EventReader, Gauges, LockEvent } from './LockEvent';
+import { dropRejection, type EventReader, type Gauges, type LockEvent } from './LockEvent';
 
 /** Each event has a counter by its name. */
 export function countIn(counters: ICounters): EventReader {
@@ -7,20 +7,16 @@ export function countIn(counters: ICounters): EventReader {
   const names: Partial<Record<LockEvent['kind'], string>> = {};
   return (event) => {
     if (event.kind === 'gauges') {
-      return settled(valuesIn(event.gauges).map(([name, value]) => counters.last(counterOf(name), value)));
+      for (const [name, value] of valuesIn(event.gauges)) dropRejection(counters.last(counterOf(name), value));
+    } else if (event.kind !== 'warning') {
+      for (const [name, ms] of timesIn(event)) dropRejection(counters.stats(name, ms));
+      dropRejection(counters.incrementOne((names[event.kind] ??= counterOf(event.kind))));
     }
-    if (event.kind === 'warning') return;
-    const times = timesIn(event).map(([name, ms]) => counters.stats(name, ms));
-    return settled([...times, counters.incrementOne((names[event.kind] ??= counterOf(event.kind)))]);
   };
 }
 
 /** Prometheus rejects all metrics of a process if one name has a `-`. The name of a master may have any character. */
 const counterOf = (name: string): string => `redlock.${name.replaceAll(/[^\w.]/g, '_')}`;
-
-/** Counters of other packages may return promises. */
-const settled = (results: readonly unknown[]): Promise<unknown> | undefined =>
-  results.some((result) => result !== undefined) ? Promise.all(results) : undefined;
 
 type Measurement = readonly [name: string, value: number];
 

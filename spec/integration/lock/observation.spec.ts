@@ -182,6 +182,22 @@ describe('The loggers, counters and tracers of a lock', () => {
     });
   }
 
+  it('leave no rejection unhandled where one call of the counters rejects and the next one throws', async () => {
+    const unhandled: unknown[] = [];
+    const listen = (reason: unknown): void => void unhandled.push(reason);
+    const counters = { stats: () => Promise.reject(new Error('rejects')), incrementOne: () => expect.fail('throws') };
+    const references = References.fromTuples(new Descriptor('app', 'counters', 'x', 'y', '1.0'), counters);
+    const config = { connections: addressesOf(masters), credential: { password: PASSWORD }, options: UNHURRIED };
+    process.on('unhandledRejection', listen);
+    try {
+      await (await locks.open(config, references)).acquireLock('123', 'key', LONG);
+      await new Promise((resolve) => setImmediate(resolve));
+    } finally {
+      process.off('unhandledRejection', listen);
+    }
+    expect(unhandled).to.deep.equal([]);
+  });
+
   it('are replaced by process warnings when there is no logger', async () => {
     const warnings: Error[] = [];
     const listen = (warning: Error): void => void warnings.push(warning);
