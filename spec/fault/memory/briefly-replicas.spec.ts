@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { memoryIn } from '../../../lib/protocol/record';
 import { useLocks } from '../../integration/lock/locks';
 import type { RedisServer } from '../../support/RedisServer';
+import { replicate } from '../../support/replicate';
 import { until } from '../../support/until';
 import { acquireWithout, attempt, LONG, openSettled, serverAt, statesOf, useServers } from './setup';
 
@@ -15,12 +16,7 @@ describe('A master that was a replica for a moment', function () {
   const drilled = (): RedisServer => serverAt(servers, 0);
   const replica = (): RedisServer => serverAt(servers, 3);
 
-  const follow = async (follower: RedisServer, leader: RedisServer): Promise<void> => {
-    await follower.command('REPLICAOF', '127.0.0.1', leader.port);
-    const isInStep = async (): Promise<boolean> =>
-      String(await follower.command('INFO', 'replication')).includes('master_link_status:up');
-    await until(isInStep, 'the replica is in step');
-  };
+  const follow = (follower: RedisServer, leader: RedisServer): Promise<void> => replicate(leader, follower);
   const promote = (server: RedisServer): Promise<unknown> => server.command('REPLICAOF', 'NO', 'ONE');
   const lifeOn = async (server: RedisServer): Promise<string | undefined> =>
     memoryIn(String(await server.command('HGET', 'redlock:guard', 'memory')))?.life;
