@@ -3,7 +3,7 @@ import { ConnectionException } from 'pip-services4-commons-node';
 import { createSandbox } from 'sinon';
 import { Descriptor, References, type RedisLock } from '../../../lib';
 import { MARKER } from '../../../lib/master/Script';
-import { addressesOf, thrownBy, useLocks, useMasters } from '../../integration/lock/locks';
+import { addressesOf, standsOnNone, thrownBy, UNHURRIED, useLocks, useMasters } from '../../integration/lock/locks';
 import { RedisServer } from '../../support/RedisServer';
 import { until } from '../../support/until';
 
@@ -147,4 +147,23 @@ describe('A fencing token from a single master that was flushed', () => {
 
     expect(lease.fencingToken).to.be.a('number');
   });
+});
+
+describe('A fencing token that the masters cannot write', () => {
+  const locks = useLocks();
+  const masters = useMasters(1);
+  const permit = (rule: string): Promise<unknown> =>
+    Promise.all(masters.map((master) => master.command('ACL', 'SETUSER', 'default', rule)));
+
+  afterEach(() => permit('+hset'));
+
+  for (const keys of [['key'], ['key', 'other']]) {
+    it(`leaves no lock on ${keys.join(' and ')}`, async () => {
+      const lock = await locks.open({ connections: addressesOf(masters), options: UNHURRIED });
+      await permit('-hset');
+      await thrownBy(lock.tryAcquireLease('123', keys, LONG, { fencing: true }), ConnectionException, 'NO_QUORUM');
+
+      for (const key of keys) expect(await standsOnNone(masters, key)).to.equal(true);
+    });
+  }
 });
