@@ -6,6 +6,9 @@ export function isGone(startedBy: typeof setTimeout): boolean {
   return startedBy !== setTimeout && startedBy !== NATIVE;
 }
 
+/** Whether a timer that starts now fires by itself. Those of a test may stand still. */
+export const areTimersReal = (): boolean => setTimeout === NATIVE;
+
 let present = setTimeout;
 let changes = 0;
 
@@ -39,7 +42,7 @@ export class Timer {
 
   /** Whether it fires in time, whatever a test does. */
   get isCertain(): boolean {
-    return this.#startedBy === NATIVE && setTimeout === NATIVE;
+    return this.#startedBy === NATIVE && areTimersReal();
   }
 
   /** Whether the process has to live until it fires. */

@@ -1,9 +1,13 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
+import { useFakeTimers } from 'sinon';
 import { addressesOf, standsOnNone, thrownBy, useLocks, useMasters, useProxies } from '../../integration/lock/locks';
 import { until } from '../../support/until';
 
 const LONG = 60_000;
+/** Fake timers replace the function of the module, too. */
+const realPause = pause;
 /** The waits under test are parts of it. A busy machine has to answer within them. */
 const OPTIONS = { node_timeout: 4000, connect_timeout: LONG };
 
@@ -38,5 +42,18 @@ describe('An attempt that ends with NO_QUORUM', () => {
       await until(isAlone, 'the connections of the lock have ended');
     }
     expect(await standsOnNone(masters, 'key')).to.equal(true);
+  });
+
+  it('does not make close wait for a timer that a test has replaced', async () => {
+    const lock = await locks.open({ connections: addressesOf(masters), options: OPTIONS });
+    await Promise.all(masters.map((master) => master.pause()));
+    await thrownBy(lock.tryAcquireLock('123', 'key', LONG), ConnectionException, 'NO_QUORUM');
+    const time = useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'], shouldClearNativeTimers: true });
+    try {
+      const isLate = realPause(LONG / 6, 'late', { ref: false });
+      expect(await Promise.race([lock.close('123').then(() => 'closed'), isLate])).to.equal('closed');
+    } finally {
+      time.restore();
+    }
   });
 });
