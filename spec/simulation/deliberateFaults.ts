@@ -283,7 +283,7 @@ export const DELIBERATE_FAULTS: readonly DeliberateFault[] = [
     steps: [acquire(0, { lockKind: 'reader' }), later(100, acquire(1))],
     rewrite: (source) =>
       source
-        .replace('isPlain = #KEYS == 1 and #ARGV == 2', 'isPlain = false')
+        .replace('isPlain = #KEYS == 1 and #ARGV <= 3', 'isPlain = false')
         .replace(IS_TAKEN, `${IS_TAKEN} and not isReader(value)`),
   },
   {
