@@ -232,7 +232,7 @@ export class SimulatedServer {
       case 'client':
         return this.#client(connection, args);
       case 'script':
-        return this.#load(args[1] ?? '');
+        return this.#script(args);
       case 'evalsha':
         return this.#eval(connection, this.#scripts.get(args[0] ?? ''), args.slice(1));
       case 'eval':
@@ -255,6 +255,12 @@ export class SimulatedServer {
     if (subcommand.toLowerCase() === 'id') return connection.id;
     if (subcommand.toLowerCase() === 'info') return connectionInfoOf(this, connection.id);
     return this.#connections.end(Number(id));
+  }
+
+  /** `SCRIPT EXISTS` and `SCRIPT LOAD`. */
+  #script([subcommand = '', ...args]: readonly string[]): Reply {
+    if (subcommand.toLowerCase() === 'exists') return args.map((sha1) => Number(this.#scripts.has(sha1)));
+    return this.#load(args[0] ?? '');
   }
 
   #load(source: string): string {

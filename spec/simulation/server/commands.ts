@@ -51,6 +51,7 @@ function store(argumentCount: Command['argumentCount'], run: Run): Command {
 
 const COMMANDS: Readonly<Record<string, Command>> = {
   info: read([0, 1], ({ info }) => info()),
+  dbsize: read([0, 0], ({ keyspace }) => keyspace.keys().length),
   exists: read([1, Infinity], ({ keyspace }, keys) => keys.filter((key) => keyspace.get(key) !== null).length),
   get: read([1, 1], ({ keyspace }, [key = '']) => stringAt(keyspace, key)),
   set: store([2, Infinity], set),

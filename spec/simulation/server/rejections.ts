@@ -39,5 +39,5 @@ export function keysOf(command: string, args: readonly string[]): readonly strin
   return OF_KEYS_ONLY.includes(name) ? args : args.slice(0, 1);
 }
 
-const WITHOUT_KEYS = ['info', 'scan', 'time', 'publish', 'pubsub'];
+const WITHOUT_KEYS = ['info', 'dbsize', 'scan', 'time', 'publish', 'pubsub'];
 const OF_KEYS_ONLY = ['exists', 'del'];
