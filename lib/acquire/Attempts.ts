@@ -5,7 +5,6 @@
  */
 import { printable } from '../contract/printable';
 import type { Lease } from '../lease/Lease';
-import { isSemaphore } from '../protocol/lockKinds';
 import type { QueueEntry } from '../protocol/waitQueue';
 import type { OutageLimit } from '../quorum/Outage';
 import type { AttemptResult, FailedAttempt, Grant } from '../quorum/QuorumLock';
@@ -40,7 +39,8 @@ export class Attempts {
     private readonly schedule: RetrySchedule,
     private readonly outageLimit: OutageLimit,
   ) {
-    this.#permitPicker = isSemaphore(request.kind) ? new PermitPicker(request.kind) : null;
+    const { permitCount } = request.kind;
+    this.#permitPicker = permitCount === null ? null : new PermitPicker(permitCount);
     this.#reservations = new KeyReservations(request.keys.length > 1);
   }
 
@@ -167,9 +167,9 @@ export class Attempts {
     const { keys, kind } = this.request;
     for (const { vote } of masterVotes) {
       const otherCount = vote?.kind === 'taken' ? vote.semaphore?.permitCount : undefined;
-      if (otherCount === undefined || otherCount === kind) continue;
+      if (otherCount === undefined || otherCount === kind.permitCount) continue;
       const message =
-        `The semaphore "${printable(keys.join())}" has ${kind} permits here, but another holder uses ${otherCount}. ` +
+        `The semaphore "${printable(keys.join())}" has ${kind.permitCount} permits here, but another holder uses ${otherCount}. ` +
         'The higher number applies, so use the same one everywhere';
       return this.session.masterSet.warnOnce(message, 'permit count');
     }

@@ -4,7 +4,7 @@ import { type ApplicationException, ConflictException } from 'pip-services4-comm
 import { type ContextLike, traceIdOf } from '../contract/Context';
 import { ErrorCode } from '../contract/ErrorCode';
 import { quoteKeys } from '../contract/errors';
-import { isSemaphore, type LockKind } from '../protocol/lockKinds';
+import { EXCLUSIVE, type LockKind } from '../protocol/lockKinds';
 import { parseOwner } from '../protocol/token';
 import { describeVote } from '../quorum/noQuorum';
 import type { MasterVote } from '../quorum/Votes';
@@ -26,7 +26,7 @@ interface AttemptHistory {
 
 /** @param retries `options.retries`, which the message names if it ended the wait */
 export function lockTimeoutError(
-  { context, keys, timeoutMs, kind }: TimedOutCall,
+  { context, keys, timeoutMs, kind = EXCLUSIVE }: TimedOutCall,
   { masterVotes, attempts }: AttemptHistory,
   startedMs: number,
   retries: number,
@@ -35,7 +35,7 @@ export function lockTimeoutError(
   const tried = `${attempts} ${attempts === 1 ? 'attempt' : 'attempts'} in ${waitedMs} ms`;
   const queued = attempts === 0 ? ', because it was queued behind earlier calls' : '';
   // A full semaphore reports no expiry while its free permits are reserved for waiters, although they do expire.
-  const canLackExpiry = kind === undefined || !isSemaphore(kind);
+  const canLackExpiry = kind.permitCount === null;
   const message =
     `Timed out acquiring the lock ${quoteKeys(keys)}, which is held by ${describeHolder(masterVotes)}: ${tried}${queued}. ` +
     describeEndOfWait(timeoutMs, waitedMs, retries) +

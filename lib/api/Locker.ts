@@ -4,7 +4,7 @@ import { isPresent } from '../contract/argumentChecks';
 import type { CancelSignal } from '../contract/CancelSignal';
 import type { Lease } from '../lease/Lease';
 import { RUN_MARKER_SUFFIX } from '../protocol/constants';
-import type { LockKind } from '../protocol/lockKinds';
+import { EXCLUSIVE, type LockKind } from '../protocol/lockKinds';
 import { runInAsyncContext, enableAsyncContext } from '../reentrancy/asyncContext';
 import type { ReentryPolicy } from '../reentrancy/deadlockDetector';
 import type { Lifecycle } from './Lifecycle';
@@ -70,7 +70,7 @@ export class Locker<Held extends Lease = Lease> {
 
   /** @internal Whether this lock has one holder at a time. */
   get isExclusive(): boolean {
-    return this.#target.kind === 'exclusive' || this.#target.kind === 1;
+    return this.#target.kind.maxHolders === 1;
   }
 
   /** @internal The lock that records that a job under this lock has run. */
@@ -78,7 +78,7 @@ export class Locker<Held extends Lease = Lease> {
     const { context } = this.#defaults;
     const names = this.#target.keys.map((key) => key + RUN_MARKER_SUFFIX);
     // Readers do not exclude each other, but their job still runs only once.
-    const kind = this.#target.kind === 'reader' ? 'exclusive' : this.#target.kind;
+    const kind = this.#target.kind.sharesKey ? EXCLUSIVE : this.#target.kind;
     const target = { keys: checkKeys(context, names), kind, reentryPolicy: 'wait', isRunMarker: true } as const;
     return new Locker(this.#lock, target, { context });
   }
@@ -220,7 +220,7 @@ export function createMutex(
   keys: LockKeys,
   argument: MutexOptions,
   call: 'mutex' | 'readWriteLock',
-  kind: Extract<LockKind, string> = 'exclusive',
+  kind: LockKind = EXCLUSIVE,
 ): Locker {
   const options = normalizeOptionsArgument(lock, argument, call);
   checkOptions(options.context, options, call);

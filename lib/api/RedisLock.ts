@@ -4,6 +4,7 @@ import type { CancelSignal } from '../contract/CancelSignal';
 import type { ContextLike } from '../contract/Context';
 import type { Lease } from '../lease/Lease';
 import type { LeaseHandover } from '../lease/leaseData';
+import { READER } from '../protocol/lockKinds';
 import { Lock, type ILock } from './Lock';
 import { createMutex, createSemaphore, type Locker } from './Locker';
 import { buildAcquireRequest, buildLeasePolicy } from './acquireRequest';
@@ -82,7 +83,7 @@ export class RedisLock extends Lock implements ILock {
   ): { readonly read: Locker<LeaseFor<F>>; readonly write: Locker<LeaseFor<F>> } {
     const defaults = normalizeOptionsArgument(this, options ?? {}, 'readWriteLock');
     return {
-      read: createMutex(this, key, defaults, 'readWriteLock', 'reader'),
+      read: createMutex(this, key, defaults, 'readWriteLock', READER),
       write: createMutex(this, key, defaults, 'readWriteLock'),
     };
   }

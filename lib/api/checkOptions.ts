@@ -12,7 +12,7 @@ import { type ContextLike, plainObjectKeys, traceIdOf } from '../contract/Contex
 import { ErrorCode } from '../contract/ErrorCode';
 import { printable } from '../contract/printable';
 import type { Lease } from '../lease/Lease';
-import { type LockKind, MAX_PERMITS } from '../protocol/lockKinds';
+import { EXCLUSIVE, type LockKind, MAX_PERMITS, READER, semaphoreOf } from '../protocol/lockKinds';
 import { holderChainOf } from '../reentrancy/holderChain';
 import type { CloseOptions, LeaseOptions, LockerOptions, TryLeaseOptions } from './options';
 
@@ -145,16 +145,16 @@ export function parseLockKind(
   { shared, places }: TryLeaseOptions,
 ): LockKind {
   const isShared = shared === true;
-  if (!isShared && !isPresent(places)) return 'exclusive';
+  if (!isShared && !isPresent(places)) return EXCLUSIVE;
   if (keys.length > 1) {
     throw badOptionError(
       context,
       `The option ${isShared ? 'shared' : 'places'} needs a single key, but got ${keys.length}`,
     );
   }
-  if (!isPresent(places)) return 'reader';
+  if (!isPresent(places)) return READER;
   if (isShared) throw badOptionError(context, 'The options shared and places cannot be combined. Pass one of them');
-  if (Number.isInteger(places) && places >= 1 && places <= MAX_PERMITS) return places;
+  if (Number.isInteger(places) && places >= 1 && places <= MAX_PERMITS) return semaphoreOf(places);
   const expected = `an integer from 1 to ${MAX_PERMITS}`;
   throw badOptionError(context, `The number of permits (places) must be ${expected}, but is ${describeValue(places)}`);
 }

@@ -6,10 +6,10 @@ import type { MasterAnswer } from '../lease/leaseData';
 import type { MasterError } from '../master/errors';
 import type { Master } from '../master/Master';
 import { escapeGlob } from '../master/Script';
-import { isSemaphore, MAX_PERMITS, permitKey, permitNumberOf } from '../protocol/lockKinds';
+import { kindOf, MAX_PERMITS, permitKey, permitNumberOf } from '../protocol/lockKinds';
 import { type KeyReading, readKey } from '../protocol/readKey';
 import { readLocks } from '../protocol/readLocks';
-import { kindOf, parseOwner, SECRET_LENGTH } from '../protocol/token';
+import { parseOwner, SECRET_LENGTH } from '../protocol/token';
 import { describeMasterError, toMasterReport } from '../quorum/noQuorum';
 import type { Session } from './Session';
 
@@ -194,7 +194,7 @@ async function releaseKey(
   startedMs: number,
 ): Promise<readonly LockHolder[]> {
   const { rounds } = session.masterSet;
-  const areReaders = held.every(([token]) => token !== null && kindOf(token) === 'reader');
+  const areReaders = held.every(([token]) => token !== null && kindOf(token).sharesKey);
   const targets = (isHeld && !areReaders ? held.slice(0, 1) : held).filter(([token]) => token !== null);
   const [token, ...formerTokens] = targets.flatMap(([token]) => token ?? []);
   if (token === undefined) {
@@ -247,8 +247,8 @@ function findHeldKeys(session: Session, name: string, readings: Readings): reado
 
 /** If the holders disagree about the size of the semaphore, the largest size is the one that limits them. */
 function countPermits(permits: readonly HeldKey[]): NonNullable<LockInfo['permits']> {
-  const kinds = permits.flatMap(({ holders }) => holders.map(([token]) => kindOf(token ?? '')));
-  const total = Math.max(permits.length, ...kinds.filter(isSemaphore));
+  const sizes = permits.flatMap(({ holders }) => holders.map(([token]) => kindOf(token ?? '').permitCount ?? 0));
+  const total = Math.max(permits.length, ...sizes);
   return { total, free: total - permits.filter(({ isHeld }) => isHeld).length };
 }
 

@@ -9,6 +9,7 @@ import { notOpenedError, lockLostError } from '../contract/errors';
 import type { Lease } from '../lease/Lease';
 import { notifyLeaseEnd } from '../lease/leaseSignal';
 import { REVOKED } from '../lease/lossReasons';
+import { EXCLUSIVE } from '../protocol/lockKinds';
 import { currentHolderChain } from '../reentrancy/asyncContext';
 import { registerSection, unregisterSection } from '../reentrancy/criticalSections';
 import { findConflictingSections, resolveSelfWait, type ReentryPolicy } from '../reentrancy/deadlockDetector';
@@ -54,7 +55,7 @@ export function tryAcquire(
   if (nested !== null) return nested;
   return withSession<Lease | null>(lifecycle, request, (session) => {
     // Only an exclusive lock can be refused without asking the masters. A local reader or permit holder may leave room for more.
-    const isBusyLocally = request.kind === 'exclusive' && session.localQueues.isBusy(request.keys);
+    const isBusyLocally = request.kind === EXCLUSIVE && session.localQueues.isBusy(request.keys);
     return isBusyLocally ? null : new AcquireLoop(session, request, isOnBehalfOfHolder).tryAcquire();
   });
 }

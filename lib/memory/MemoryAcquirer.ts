@@ -3,8 +3,8 @@
  * script with the same name in `lib/protocol/lua`, where the reasons for the rules are explained.
  */
 import { PERMIT_FINGERPRINT_LENGTH, RESERVATION_MS, RESERVED_PREFIX, YIELDED_FINGERPRINT } from '../protocol/constants';
-import { isSemaphore, lockNameOf, permitKey, permitNumberOf } from '../protocol/lockKinds';
-import { holderIdOf, kindOf, SECRET_LENGTH } from '../protocol/token';
+import { kindOf, lockNameOf, permitKey, permitNumberOf } from '../protocol/lockKinds';
+import { holderIdOf, SECRET_LENGTH } from '../protocol/token';
 import { isReader, isReservation, type KeyHolder, type MemoryKeys } from './MemoryKeys';
 import type { MemoryQueues, WaitingCaller } from './MemoryQueues';
 
@@ -83,7 +83,7 @@ export class MemoryAcquirer {
     if (!hasYielded && (isAvailable || isSoleHolder(holders, attempt))) return this.#grant([key], attempt);
 
     const [holderId, owner] = describeHolders(holders);
-    const permitCount = permitCountOf(attempt.token) ?? 1;
+    const permitCount = kindOf(attempt.token).permitCount ?? 1;
     const search = this.#findPermit(key, permitCount);
     if (search.free !== null) {
       return ['taken', 0, -1, holderId, owner, hasYielded ? YIELDED_FINGERPRINT : null, permitCount, search.free];
@@ -191,7 +191,7 @@ export class MemoryAcquirer {
   /** False if the holder of permit 1 uses too few permits to know this one. */
   #isPermitKnownToOthers(key: string): boolean {
     const [holder] = this.keys.holdersOf(permitKey(lockNameOf(key), 1));
-    const theirCount = holder === undefined || isReservation(holder) ? null : permitCountOf(holder.token);
+    const theirCount = holder === undefined || isReservation(holder) ? null : kindOf(holder.token).permitCount;
     return theirCount === null || theirCount >= (permitNumberOf(key) ?? 1);
   }
 
@@ -205,7 +205,7 @@ export class MemoryAcquirer {
       occupants.push(occupant);
     }
     const holders = occupants.filter((occupant) => !isReservation(occupant));
-    const counts = holders.map(({ token }) => permitCountOf(token) ?? permitCount);
+    const counts = holders.map(({ token }) => kindOf(token).permitCount ?? permitCount);
     const fingerprint = holders.map(({ token }) => token.slice(0, PERMIT_FINGERPRINT_LENGTH)).join('');
     return {
       free: null,
@@ -224,11 +224,6 @@ function parseAttempt(args: readonly string[]): Attempt {
 
 function isSoleHolder(holders: readonly KeyHolder[], { token }: Attempt): boolean {
   return holders.length === 1 && holders[0]?.token === token;
-}
-
-function permitCountOf(token: string): number | null {
-  const kind = kindOf(token);
-  return isSemaphore(kind) ? kind : null;
 }
 
 /** Mirrors `lua/lib/describeHolder.lua`. Here, a key has several holders only if they are readers. */

@@ -1,6 +1,6 @@
 /** The lock keys of a `memory://` master: who holds each key, and until when. */
 import { RESERVED_PREFIX } from '../protocol/constants';
-import { kindOf } from '../protocol/token';
+import { kindOf } from '../protocol/lockKinds';
 
 /** One token on a key. As on a real master, a reservation is stored in place of a token. */
 export interface KeyHolder {
@@ -13,7 +13,7 @@ export function isReservation(holder: KeyHolder): boolean {
 }
 
 export function isReader(holder: KeyHolder): boolean {
-  return !isReservation(holder) && kindOf(holder.token) === 'reader';
+  return !isReservation(holder) && kindOf(holder.token).sharesKey;
 }
 
 /** Keys expire lazily, when they are read, so a `memory://` master needs no timers. */

@@ -1,5 +1,5 @@
 /**
- * The kinds of lock, and what differs between them on a master: the acquire script, the keys and the waiter id.
+ * The kinds of lock. Each is one object that supplies whatever differs between them, so other code need not know the list.
  *
  * | Lock                    | Script              | Keys                                | In the waiter id |
  * | ----------------------- | ------------------- | ----------------------------------- | ---------------- |
@@ -10,14 +10,30 @@
  *
  * A writer is an exclusive lock. All kinds use the same scripts to extend, verify and release.
  */
-import { defineScript, type Script } from '../master/Script';
+import { defineScript, type Script, type ScriptArgument } from '../master/Script';
 import { PERMIT_INFIX, PERMIT_WAITER, READER_WAITER } from './constants';
 import { LUA } from './scripts.generated';
+import { KIND_LENGTH, KIND_OFFSET, READER_KIND, SHARED_KIND_PREFIX } from './token';
+import type { QueueEntry } from './waitQueue';
 
-/**
- * Who else may hold the lock: nobody, other readers, or the holders of the other permits of a semaphore of this size.
- */
-export type LockKind = 'exclusive' | 'reader' | number;
+export interface LockKind {
+  readonly name: 'exclusive' | 'reader' | 'semaphore';
+  /** How many calls can hold the lock at once. */
+  readonly maxHolders: number;
+  /** Whether several holders can have the same Redis key. That is true only of readers, since each permit has its own key. */
+  readonly sharesKey: boolean;
+  /** How many permit keys the lock has (see {@link permitKey}), or null if it is stored under the user's own keys. */
+  readonly permitCount: number | null;
+  /** What follows the instance id in a waiter id, so that scripts can tell what each waiter in a queue wants. */
+  readonly queuePrefix: string;
+  /** The digits that record the kind in a lock token, or null if the token keeps those of its random UUID. */
+  readonly tokenDigits: string | null;
+  acquireScript(keyCount: number): Script;
+  /** The arguments that the acquire script takes from a waiting caller, after those that all kinds have in common. */
+  waiterArguments(entry: QueueEntry, keyCount: number): readonly ScriptArgument[];
+  /** The arguments that follow the token and the TTL when a held lock is written to a master that lacks it. */
+  readonly repairArguments: readonly ScriptArgument[];
+}
 
 /** A lock token has three digits for the size of its semaphore. */
 export const MAX_PERMITS = 1000;
@@ -27,21 +43,72 @@ export const ACQUIRE_MULTI = defineScript(LUA.acquireMulti);
 export const ACQUIRE_READER = defineScript(LUA.acquireReader);
 export const ACQUIRE_PERMIT = defineScript(LUA.acquirePermit);
 
-export function isSemaphore(kind: LockKind): kind is number {
-  return typeof kind === 'number';
+/** A mutex, or the writer of a read-write lock. It is the only kind that may have several keys. */
+export const EXCLUSIVE: LockKind = {
+  name: 'exclusive',
+  maxHolders: 1,
+  sharesKey: false,
+  permitCount: null,
+  queuePrefix: '',
+  tokenDigits: null,
+  acquireScript: (keyCount) => (keyCount === 1 ? ACQUIRE_MUTEX : ACQUIRE_MULTI),
+  waiterArguments: (entry, keyCount) =>
+    keyCount === 1 ? [mustYield(entry)] : [mustYield(entry), entry.reserveMs, entry.slowHolderId],
+  repairArguments: [],
+};
+
+export const READER: LockKind = {
+  name: 'reader',
+  maxHolders: Infinity,
+  sharesKey: true,
+  permitCount: null,
+  queuePrefix: READER_WAITER,
+  tokenDigits: READER_KIND,
+  acquireScript: () => ACQUIRE_READER,
+  waiterArguments: () => [],
+  // The last argument lets the repair pass a waiting writer, which cannot win before this reader is done anyway. The
+  // others say that there is no fencing token and no queue entry.
+  repairArguments: ['', '', 0, 0, '1'],
+};
+
+export function semaphoreOf(permitCount: number): LockKind {
+  return {
+    name: 'semaphore',
+    maxHolders: permitCount,
+    sharesKey: false,
+    permitCount,
+    queuePrefix: PERMIT_WAITER,
+    tokenDigits: SHARED_KIND_PREFIX + String(permitCount - 1).padStart(KIND_LENGTH - 1, '0'),
+    acquireScript: () => ACQUIRE_PERMIT,
+    // A caller for which a permit has been reserved was first in line, so it has nobody to yield to.
+    waiterArguments: (entry) => (entry.takesAnyReservation === true ? ['', '1'] : [mustYield(entry), '']),
+    repairArguments: [],
+  };
 }
 
-/** Only an exclusive lock may have several keys. */
-export function acquireScriptFor(kind: LockKind, keyCount: number): Script {
-  if (isSemaphore(kind)) return ACQUIRE_PERMIT;
-  if (kind === 'reader') return ACQUIRE_READER;
-  return keyCount === 1 ? ACQUIRE_MUTEX : ACQUIRE_MULTI;
+/** The argument that makes a master give a free lock to an earlier waiter instead. A call yields only once. */
+function mustYield({ hasYielded }: QueueEntry): string {
+  return hasYielded === true ? '' : '1';
 }
 
-/** What follows the instance id in a waiter id, so that scripts can tell what each waiter in a queue wants. */
-export function queuePrefixFor(kind: LockKind): string {
-  if (isSemaphore(kind)) return PERMIT_WAITER;
-  return kind === 'reader' ? READER_WAITER : '';
+/** The kind of lock that a token was created for. A value that is not one of our tokens counts as an exclusive lock. */
+export function kindOf(token: string): LockKind {
+  const digits = token.slice(KIND_OFFSET, KIND_OFFSET + KIND_LENGTH);
+  if (digits === READER_KIND) return READER;
+  return digits.startsWith(SHARED_KIND_PREFIX) ? semaphoreOf(Number(digits.slice(1)) + 1) : EXCLUSIVE;
+}
+
+/** Whether the same name leads to the same Redis keys for both kinds. A semaphore and a mutex are different locks. */
+export function haveSameKeys(first: LockKind, second: LockKind): boolean {
+  return (first.permitCount === null) === (second.permitCount === null);
+}
+
+/**
+ * Whether one holder is enough to make a call for the same name wait. Readers do not block each other, and a caller of a
+ * semaphore may get its permit from any other holder.
+ */
+export function blocks(held: LockKind, wanted: LockKind): boolean {
+  return held.permitCount === null && wanted.permitCount === null && !(held.sharesKey && wanted.sharesKey);
 }
 
 /** The key of one permit of a semaphore. Permits are numbered from 1. */

@@ -19,7 +19,6 @@
  */
 import { randomUUID } from 'node:crypto';
 import { MAX_OWNER_LENGTH } from '../config/LockOptions';
-import type { LockKind } from './lockKinds';
 
 export const SECRET_LENGTH = 36;
 
@@ -46,32 +45,24 @@ export interface TokenOwner {
   readonly since: string;
 }
 
-/** Returns a function that creates the lock tokens of one owner. */
-export function tokenFactory(owner: string): (kind?: LockKind) => string {
+/** Returns a function that creates the lock tokens of one owner, for the given `LockKind` or else for an exclusive lock. */
+export function tokenFactory(owner: string): (kind?: { readonly tokenDigits: string | null }) => string {
   // Formatting a date is slow compared with the rest of an acquire, so the public part is reused within a second.
   let publicPart = '';
   let formattedSecond = -1;
-  return (kind = 'exclusive') => {
+  return (kind) => {
     const second = Math.floor(Date.now() / 1000);
     if (second !== formattedSecond) {
       formattedSecond = second;
       publicPart = ` ${owner} ${new Date(second * 1000).toISOString().replace('.000', '')}`;
     }
-    return newSecret(kind) + publicPart;
+    return newSecret(kind?.tokenDigits ?? null) + publicPart;
   };
 }
 
-function newSecret(kind: LockKind): string {
+function newSecret(kindDigits: string | null): string {
   const uuid = randomUUID();
-  if (kind === 'exclusive') return uuid;
-  const digits = kind === 'reader' ? READER_KIND : SHARED_KIND_PREFIX + String(kind - 1).padStart(KIND_LENGTH - 1, '0');
-  return uuid.slice(0, KIND_OFFSET) + digits + uuid.slice(KIND_OFFSET + KIND_LENGTH);
-}
-
-export function kindOf(token: string): LockKind {
-  const digits = token.slice(KIND_OFFSET, KIND_OFFSET + KIND_LENGTH);
-  if (digits === READER_KIND) return 'reader';
-  return digits.startsWith(SHARED_KIND_PREFIX) ? Number(digits.slice(1)) + 1 : 'exclusive';
+  return kindDigits === null ? uuid : uuid.slice(0, KIND_OFFSET) + kindDigits + uuid.slice(KIND_OFFSET + KIND_LENGTH);
 }
 
 export function holderIdOf(token: string): string {

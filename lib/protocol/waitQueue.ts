@@ -9,7 +9,7 @@
  *
  *     <instance id><queue prefix> <owner>
  *
- * The instance id selects the pub/sub channel. The queue prefix is the one of `queuePrefixFor`, or for a multi-key lock
+ * The instance id selects the pub/sub channel. The queue prefix is that of the `LockKind`, or for a multi-key lock
  * a name for its set of keys. The owner is only there for inspection.
  */
 import { type ScriptArgument, defineScript } from '../master/Script';

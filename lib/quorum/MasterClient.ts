@@ -8,7 +8,7 @@
 import type { MasterError } from '../master/errors';
 import type { Master } from '../master/Master';
 import type { ScriptArgument } from '../master/Script';
-import { type AcquireRequest, acquireScript, decodeAcquire, encodeRepair } from '../protocol/acquire';
+import { type AcquireCommand, acquireScript, decodeAcquire, encodeRepair } from '../protocol/acquire';
 import { decodeExtend, EXTEND, type ExtendRequest } from '../protocol/extend';
 import { decodeRelease, RELEASE, type ReleaseRequest } from '../protocol/release';
 import { decodeVerify, encodeVerify, VERIFY } from '../protocol/verify';
@@ -26,7 +26,7 @@ interface Round<Request> {
   readonly args: readonly ScriptArgument[];
 }
 
-interface AcquireRound extends Round<AcquireRequest> {
+interface AcquireRound extends Round<AcquireCommand> {
   readonly proposal: FencingProposal | null;
 }
 

@@ -20,9 +20,9 @@ import type { Master } from '../master/Master';
 import { encodeAcquire } from '../protocol/acquire';
 import { ROUND_LIMIT_MS } from '../protocol/constants';
 import { encodeExtend } from '../protocol/extend';
-import type { LockKind } from '../protocol/lockKinds';
+import { EXCLUSIVE, kindOf, type LockKind } from '../protocol/lockKinds';
 import { encodeRelease, type QueueAction } from '../protocol/release';
-import { holderIdOf, kindOf, tokenFactory } from '../protocol/token';
+import { holderIdOf, tokenFactory } from '../protocol/token';
 import type { QueueEntry } from '../protocol/waitQueue';
 import { LostTimerGuard } from '../time/LostTimerGuard';
 import { sleep, settlesWithin } from '../time/sleep';
@@ -140,7 +140,7 @@ export class Rounds {
     keys: readonly string[],
     ttlMs: number,
     queueEntry: QueueEntry | null,
-    { ignoredContenders = NO_CONTENDERS, kind = 'exclusive', proposal = null }: AttemptOptions = {},
+    { ignoredContenders = NO_CONTENDERS, kind = EXCLUSIVE, proposal = null }: AttemptOptions = {},
   ): Promise<AttemptResult> {
     const token = this.#newToken(kind);
     const quorumLock = new QuorumLock(keys, token, [], ttlMs, this.masters.length, 'pending', queueEntry);

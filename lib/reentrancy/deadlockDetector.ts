@@ -7,7 +7,7 @@ import type { AcquireSession } from '../acquire/AcquireSession';
 import { deadlockError } from '../contract/errors';
 import { quoteKey } from '../contract/printable';
 import type { Lease } from '../lease/Lease';
-import { isSemaphore } from '../protocol/lockKinds';
+import { blocks } from '../protocol/lockKinds';
 import { type CriticalSection, findAwaitingSections, sectionsHolding } from './criticalSections';
 import { holderChainOf, reenter, sharesLockNamespace } from './holderChain';
 
@@ -36,7 +36,7 @@ export function findConflictingSections(
   const { keys, kind, timeoutMs } = request;
   const waitsForever = timeoutMs === Infinity || (timeoutMs === null && session.options.retries === -1);
   // A semaphore may get its permit from another holder, and a `wait` call with a limit simply times out.
-  if (isSemaphore(kind) || (reentryPolicy === 'wait' && !waitsForever)) return [];
+  if (kind.permitCount !== null || (reentryPolicy === 'wait' && !waitsForever)) return [];
   return sectionsHolding(keys).filter(({ lease, isFromLocker }) => {
     const holder = holderChainOf(lease);
     // A reentrant call also looks for a lock object's section that has lost the lock, so that it does not acquire the
@@ -44,8 +44,7 @@ export function findConflictingSections(
     const isRelevant = lease.isValid() || (reentryPolicy === 'reenter' && isFromLocker && lease.wasLost);
     // Under a section of `RedisLock.withLock` the call always waits, so that section matters only for the warning.
     if (holder === null || !isRelevant || !(isFromLocker || waitsForever)) return false;
-    const areBothReaders = kind === 'reader' && holder.kind === 'reader';
-    return !areBothReaders && !isSemaphore(holder.kind) && sharesLockNamespace(session, holder.session);
+    return blocks(holder.kind, kind) && sharesLockNamespace(session, holder.session);
   });
 }
 

@@ -19,7 +19,7 @@ import type { ContextLike } from '../contract/Context';
 import { enclosingLeaseLostError } from '../contract/errors';
 import { Lease } from '../lease/Lease';
 import type { HolderChain, LockNamespace } from '../lease/LeasePolicy';
-import { isSemaphore, type LockKind } from '../protocol/lockKinds';
+import { EXCLUSIVE, haveSameKeys, type LockKind, READER } from '../protocol/lockKinds';
 import { NestedLease } from './NestedLease';
 
 /** What a call asks for. */
@@ -101,8 +101,8 @@ export function reenter(
   if (holders === null) return null;
 
   // A read lock is never upgraded. Two readers that both tried would wait for each other.
-  const isUnderReadLock = holders.some((holder) => holder.kind === 'reader');
-  if (isUnderReadLock && kind !== 'reader') return null;
+  const isUnderReadLock = holders.some((holder) => holder.kind.sharesKey);
+  if (isUnderReadLock && !kind.sharesKey) return null;
 
   // Keys that were acquired separately have different fencing tokens, and none of those is valid for all of the keys.
   const parents = holders.map(({ lease }) => lease);
@@ -116,7 +116,7 @@ export function reenter(
     session,
     // The kind is that of the lock that is really held. A read under a write lock therefore takes its turn among the nested
     // writers, which it must not observe halfway through. (A read lock always has a single key, so it has one parent.)
-    kind: isUnderReadLock ? 'reader' : 'exclusive',
+    kind: isUnderReadLock ? READER : EXCLUSIVE,
     ttlMs: Math.min(request.ttlMs, ...holders.map(({ ttlMs }) => ttlMs)),
     parents,
     enclosing: firstUnfinished(chain),
@@ -141,14 +141,13 @@ function findHoldersOfKeys(
   const holders: ActiveHolder[] = [];
   let holder = firstUnfinished(chain);
   while (holder !== null && missingKeys.size > 0) {
-    // A semaphore and a mutex with the same name are different locks.
-    const isComparable = isSemaphore(holder.kind) === isSemaphore(kind) && sharesLockNamespace(session, holder.session);
+    const isComparable = haveSameKeys(holder.kind, kind) && sharesLockNamespace(session, holder.session);
     const coveredKeys = isComparable ? holder.lease.keys.filter((key) => missingKeys.has(key)) : [];
     if (coveredKeys.length > 0) {
       throwIfLost(context, holder.lease);
       holders.push(holder);
       // A chain can hold several permits of one semaphore, and every one of them has to be checked for a loss.
-      if (!isSemaphore(kind)) for (const key of coveredKeys) missingKeys.delete(key);
+      if (kind.permitCount === null) for (const key of coveredKeys) missingKeys.delete(key);
     }
     // Finished holders are unlinked on the way, so that they can be garbage collected.
     const next: ActiveHolder | null = firstUnfinished(holder.enclosing);

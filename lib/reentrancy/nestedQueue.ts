@@ -66,7 +66,7 @@ export function runSerialized<T>(
 ): T | Promise<T> {
   const holder = holderChainOf(lease);
   // A lock of its own already excludes other callbacks, and the callbacks under a read lock do not exclude each other.
-  if (holder === null || holder.parents.length === 0 || holder.kind === 'reader') return callback();
+  if (holder === null || holder.parents.length === 0 || holder.kind.sharesKey) return callback();
   return runInTurn({ context, lease, holder, timeout, signal, startedMs: performance.now() }, callback);
 }
 

@@ -1,10 +1,9 @@
 import { type LeaseHandover, type Lease, RedisLock, type ReleaseOutcome } from '../../lib';
-import type { LockKind } from '../../lib/protocol/lockKinds';
 import type { Environment } from './environment/Environment';
 import type { Machine } from './environment/Machine';
 import { SimulatedProcess } from './environment/SimulatedProcess';
 import type { Application } from './schedule/Application';
-import type { LeaseRequest } from './schedule/Schedule';
+import type { LockKind, LeaseRequest } from './schedule/Schedule';
 import { EarlyFormat2RedisLock, quorumLockOf } from './quorumLocks';
 import type { MasterSet } from './server/MasterSet';
 import { secretOf } from './server/secretOf';

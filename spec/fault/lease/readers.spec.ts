@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { GUARD_KEY } from '../../../lib/protocol/constants';
+import { READER } from '../../../lib/protocol/lockKinds';
 import { tokenFactory } from '../../../lib/protocol/token';
 import { MERGE_LOCKS } from '../../../lib/protocol/mergeLocks';
 import { addressesOf, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../../support/locks';
@@ -26,7 +27,7 @@ describe('Read locks', () => {
   it('are copied with one write for a thousand readers, because the script blocks the master', async () => {
     const [master] = masters as unknown as readonly [Master];
     const newToken = tokenFactory('reader');
-    const readers = Array.from({ length: 1000 }, () => ['prices', newToken('reader'), TTL_MS]).flat();
+    const readers = Array.from({ length: 1000 }, () => ['prices', newToken(READER), TTL_MS]).flat();
     await master.command('HSET', GUARD_KEY, 'life', 'n1');
     await master.command('CONFIG', 'RESETSTAT');
     const args = ['@list', 'n1', 'claim', '', ...readers];

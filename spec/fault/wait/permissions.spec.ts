@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { ConflictException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../../lib';
-import { ACQUIRE_MUTEX, permitKey } from '../../../lib/protocol/lockKinds';
+import { ACQUIRE_MUTEX, permitKey, semaphoreOf } from '../../../lib/protocol/lockKinds';
 import { tokenFactory } from '../../../lib/protocol/token';
 import { channelName } from '../../../lib/protocol/waitQueue';
 import { addressesOf, collectWarnings, LONG, thrownBy, GENEROUS_TIMEOUTS, useLocks } from '../../support/locks';
@@ -143,7 +143,7 @@ describe('A waiter', () => {
     const onAll = (...command: string[]): Promise<unknown> =>
       Promise.all(servers.map((server) => server.command(...command)));
     const changeHolder = (): Promise<unknown> =>
-      onAll('SET', permitKey('key', 1), tokenFactory('other')(1), 'PX', `${LONG}`);
+      onAll('SET', permitKey('key', 1), tokenFactory('other')(semaphoreOf(1)), 'PX', `${LONG}`);
     await changeHolder();
     const acquired = inBackground(semaphore.acquire());
     // Keep changing the holder for twice as long as the retries alone would last.

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
-import { permitKey } from '../../../lib/protocol/lockKinds';
+import { permitKey, semaphoreOf } from '../../../lib/protocol/lockKinds';
 import { tokenFactory } from '../../../lib/protocol/token';
 import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../../support/locks';
 import { until } from '../../support/until';
@@ -56,7 +56,7 @@ for (const size of [1, 3]) {
 
     if (size === 1) return;
     it('counts a permit as free if only a minority records a holder', async () => {
-      await masters[0]?.command('SET', permitKey('app:reports', 2), tokenFactory('web-1')(3), 'PX', LONG);
+      await masters[0]?.command('SET', permitKey('app:reports', 2), tokenFactory('web-1')(semaphoreOf(3)), 'PX', LONG);
       const { isHeld, permits } = await (await open('operator')).inspect(null, 'reports');
 
       expect({ isHeld, permits }).to.deep.equal({ isHeld: false, permits: { total: 3, free: 3 } });

@@ -1,18 +1,12 @@
 import fc from 'fast-check';
 import { defineScript, type Script } from '../../../lib/master/Script';
 import { MemoryServer } from '../../../lib/memory/MemoryServer';
-import {
-  ACQUIRE_MULTI,
-  ACQUIRE_MUTEX,
-  ACQUIRE_PERMIT,
-  ACQUIRE_READER,
-  permitNumberOf,
-} from '../../../lib/protocol/lockKinds';
+import { ACQUIRE_MULTI, ACQUIRE_MUTEX, ACQUIRE_PERMIT, ACQUIRE_READER, EXCLUSIVE, kindOf, permitNumberOf } from '../../../lib/protocol/lockKinds';
 import { EXTEND } from '../../../lib/protocol/extend';
 import { VERIFY } from '../../../lib/protocol/verify';
 import { RESERVATION_MS } from '../../../lib/protocol/constants';
 import { channelName, LEAVE_QUEUES } from '../../../lib/protocol/waitQueue';
-import { kindOf, parseOwner, SECRET_LENGTH } from '../../../lib/protocol/token';
+import { parseOwner, SECRET_LENGTH } from '../../../lib/protocol/token';
 import { READ_KEY } from '../../../lib/protocol/readKey';
 import { READ_LOCKS } from '../../../lib/protocol/readLocks';
 import { DELETE_ORPHAN, RELEASE } from '../../../lib/protocol/release';
@@ -81,9 +75,9 @@ function toCalls(operation: Operation): readonly Call[] {
 /** Whether the library could send this call: the lock tokens, the script and the keys must be of the same kind. */
 function isPossible(name: string, keys: readonly string[], args: readonly Word[]): boolean {
   if (name.startsWith('read') || name === 'leave queues') return true;
-  const [kind = 'exclusive', ...others] = args.map(String).filter(isToken).map(kindOf);
-  if (others.some((otherKind) => otherKind !== kind)) return false;
-  return keys.every((keyName) => (permitNumberOf(keyName) !== null) === (typeof kind === 'number'));
+  const [kind = EXCLUSIVE, ...others] = args.map(String).filter(isToken).map(kindOf);
+  if (others.some((otherKind) => otherKind.tokenDigits !== kind.tokenDigits)) return false;
+  return keys.every((keyName) => (permitNumberOf(keyName) !== null) === (kind.permitCount !== null));
 }
 
 const isToken = (text: string): boolean => parseOwner(text.slice(SECRET_LENGTH)) !== null;

@@ -1,10 +1,11 @@
 import { RESERVED_PREFIX } from '../../../lib/protocol/constants';
-import { type LockKind, permitKey } from '../../../lib/protocol/lockKinds';
+import { permitKey } from '../../../lib/protocol/lockKinds';
 import type { Client, PendingCall } from '../Client';
 import type { Environment } from '../environment/Environment';
 import { tokensAt } from '../server/MasterSet';
 import type { Conditions } from './Conditions';
 import type { Violations } from './Violations';
+import type { LockKind } from '../schedule/Schedule';
 
 /**
  * Checks that every call settles within its time limit and fails only with a documented error. As long as there has

@@ -1,6 +1,6 @@
-import type { LockKind } from '../../../lib/protocol/lockKinds';
 import type { HeldLease } from '../Client';
 import type { Environment } from '../environment/Environment';
+import type { LockKind } from '../schedule/Schedule';
 
 /** Tracks the keys that a release with `keepFor` has retained. Nobody may acquire them until that time is up. */
 export class RetainedKeys {

@@ -1,5 +1,4 @@
 import type { Application } from './Application';
-import type { LockKind } from '../../../lib/protocol/lockKinds';
 import type { WriteError } from '../server/rejections';
 import type { RestartData } from '../server/SimulatedServer';
 import type { ClusterSettings } from '../cluster/Cluster';
@@ -162,3 +161,6 @@ export type ForeignCommand =
 
 /** The restart guard, which is longer than every TTL in a schedule. */
 export const GUARD_MS = 40_000;
+
+/** The kind of lock that a step asks for. A number stands for a semaphore with that many permits. */
+export type LockKind = 'exclusive' | 'reader' | number;

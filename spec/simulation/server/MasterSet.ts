@@ -1,4 +1,4 @@
-import { kindOf } from '../../../lib/protocol/token';
+import { kindOf } from '../../../lib/protocol/lockKinds';
 import { isPristine, isAdmitted, isSuperseded } from './guardState';
 import { secretOf } from './secretOf';
 import type { Voter } from './Voter';
@@ -92,5 +92,5 @@ export function tokensAt(voter: Voter, key: string): readonly string[] {
 
 /** Whether every token in a key belongs to a reader. */
 export function areReadersAt(voter: Voter, key: string): boolean {
-  return valuesAt(voter, key).every((token) => kindOf(token) === 'reader');
+  return valuesAt(voter, key).every((token) => kindOf(token).sharesKey);
 }

@@ -6,6 +6,7 @@ import { ReleaseListener } from '../../../lib/acquire/ReleaseListener';
 import type { RetrySchedule } from '../../../lib/acquire/RetrySchedule';
 import type { LockOptions } from '../../../lib/config/LockOptions';
 import type { Subscriber } from '../../../lib/master/connection/Subscription';
+import { semaphoreOf } from '../../../lib/protocol/lockKinds';
 import { permitKey } from '../../../lib/protocol/lockKinds';
 import type { MasterSet } from '../../../lib/quorum/MasterSet';
 import { flushPromises } from './localWaiters';
@@ -86,7 +87,7 @@ describe('ReleaseListener', () => {
   it('cancels the reservations of other permits once a call has acquired one', () => {
     const listener = createListener();
     listener.subscribe();
-    const waiter = queues.join(['reports'], 5);
+    const waiter = queues.join(['reports'], semaphoreOf(5));
     const [first = '', second = '', third = ''] = [1, 2, 3].map((permit) => permitKey('app:reports', permit));
     const notify = (master: number, key: string): void => subscriptions[master]?.listener?.onMessage(`= us:${key}`);
     notify(0, first);
@@ -117,7 +118,7 @@ describe('ReleaseListener', () => {
   it('lets a waiter take any reserved permit as soon as one master has reserved a permit for it', () => {
     const listener = createListener();
     listener.subscribe();
-    const { queue } = queues.join(['reports'], 5);
+    const { queue } = queues.join(['reports'], semaphoreOf(5));
     const takesAnyReservation = () =>
       listener.buildQueueEntry(queue, fakeSchedule(), SINGLE_KEY, true).takesAnyReservation;
     expect(takesAnyReservation()).to.equal(undefined);

@@ -2,7 +2,8 @@ import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import type { Master } from '../../../lib/master/Master';
 import type { ScriptArgument } from '../../../lib/master/Script';
-import { type AcquireRequest, decodeAcquire, encodeAcquire } from '../../../lib/protocol/acquire';
+import { type AcquireCommand, decodeAcquire, encodeAcquire } from '../../../lib/protocol/acquire';
+import { READER, semaphoreOf } from '../../../lib/protocol/lockKinds';
 import { encodeRelease } from '../../../lib/protocol/release';
 import { tokenFactory } from '../../../lib/protocol/token';
 import type { QueueEntry } from '../../../lib/protocol/waitQueue';
@@ -11,7 +12,7 @@ import { systemClock } from '../../../lib/time/Stopwatch';
 
 const TTL_MS = 1000;
 const ENTRY: QueueEntry = { waiterId: 'waiter', startedMs: 0, queueTtlMs: 1300, reserveMs: 3, slowHolderId: 'slow' };
-const REQUEST: AcquireRequest = { keys: ['key'], token: 'token', ttlMs: TTL_MS, fencingToken: null, queueEntry: null };
+const REQUEST: AcquireCommand = { keys: ['key'], token: 'token', ttlMs: TTL_MS, fencingToken: null, queueEntry: null };
 /** What every waiting caller sends after its token and TTL: no fencing token, and its entry after a wait of 70 ms. */
 const WAITING = ['', 'waiter', 70, 1300];
 
@@ -30,15 +31,15 @@ describe("A waiter's queue entry", () => {
 
   it('is sent with an acquire, with only the arguments that its kind of lock uses', () => {
     const newToken = tokenFactory('us');
-    const argsFor = (request: Partial<AcquireRequest>, entry: Partial<QueueEntry> = {}): readonly ScriptArgument[] =>
+    const argsFor = (request: Partial<AcquireCommand>, entry: Partial<QueueEntry> = {}): readonly ScriptArgument[] =>
       encodeAcquire({ ...REQUEST, ...request, queueEntry: { ...ENTRY, ...entry } }).slice(2);
 
     expect(argsFor({})).to.eql([...WAITING, '1']);
     expect(argsFor({}, { hasYielded: true })).to.eql([...WAITING, '']);
     expect(argsFor({ keys: ['key', 'other'] })).to.eql([...WAITING, '1', 3, 'slow']);
-    expect(argsFor({ token: newToken('reader') })).to.eql(WAITING);
-    expect(argsFor({ token: newToken(3) })).to.eql([...WAITING, '1', '']);
-    expect(argsFor({ token: newToken(3) }, { takesAnyReservation: true })).to.eql([...WAITING, '', '1']);
+    expect(argsFor({ token: newToken(READER) })).to.eql(WAITING);
+    expect(argsFor({ token: newToken(semaphoreOf(3)) })).to.eql([...WAITING, '1', '']);
+    expect(argsFor({ token: newToken(semaphoreOf(3)) }, { takesAnyReservation: true })).to.eql([...WAITING, '', '1']);
   });
 
   it('is sent with a release as far as the queue action needs it', () => {
