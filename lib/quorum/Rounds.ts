@@ -24,10 +24,10 @@ import { EXCLUSIVE, kindOf, type LockKind } from '../protocol/lockKinds';
 import { encodeRelease, type QueueAction } from '../protocol/release';
 import { holderIdOf, tokenFactory } from '../protocol/token';
 import type { QueueEntry } from '../protocol/waitQueue';
+import { InFlight } from '../time/InFlight';
 import { LostTimerGuard } from '../time/LostTimerGuard';
 import { sleep, settlesWithin } from '../time/sleep';
 import { Stopwatch, type Clock } from '../time/Stopwatch';
-import { InFlight } from './InFlight';
 import { MasterClient } from './MasterClient';
 import {
   QuorumLock,
@@ -95,6 +95,7 @@ export class Rounds {
   readonly #engine: RedlockEngine;
   readonly #clients: readonly MasterClient[];
   readonly #inFlight = new InFlight();
+  readonly #onRoundComplete = (): void => this.#inFlight.end();
   readonly #newToken: (kind?: LockKind) => string;
   readonly #timerGuard = new LostTimerGuard(() => {
     for (const client of this.#clients) client.resumeAfterTimerChange();
@@ -355,7 +356,7 @@ export class Rounds {
   #run(votes: Votes, requestVote: (client: MasterClient) => Promise<boolean>): Promise<RoundDecision> {
     this.#timerGuard.check();
     this.#inFlight.begin();
-    votes.onComplete = this.#inFlight.end;
+    votes.onComplete = this.#onRoundComplete;
     return this.#engine.run((index) => requestVote(this.#clients[index] as MasterClient));
   }
 

@@ -1,7 +1,15 @@
 import fc from 'fast-check';
 import { defineScript, type Script } from '../../../lib/master/Script';
 import { MemoryServer } from '../../../lib/memory/MemoryServer';
-import { ACQUIRE_MULTI, ACQUIRE_MUTEX, ACQUIRE_PERMIT, ACQUIRE_READER, EXCLUSIVE, kindOf, permitNumberOf } from '../../../lib/protocol/lockKinds';
+import {
+  ACQUIRE_MULTI,
+  ACQUIRE_MUTEX,
+  ACQUIRE_PERMIT,
+  ACQUIRE_READER,
+  EXCLUSIVE,
+  kindOf,
+  permitNumberOf,
+} from '../../../lib/protocol/lockKinds';
 import { EXTEND } from '../../../lib/protocol/extend';
 import { VERIFY } from '../../../lib/protocol/verify';
 import { RESERVATION_MS } from '../../../lib/protocol/constants';
