@@ -8,8 +8,18 @@
 
 import { AsyncResource } from 'node:async_hooks';
 
+/**
+ * `jest --detectOpenHandles` reports every async resource that is still alive, unless its `hasRef` says that it does not keep
+ * the process running. Users could not close this one, since it lives as long as the module.
+ */
+class BackgroundScope extends AsyncResource {
+  hasRef(): boolean {
+    return false;
+  }
+}
+
 /** Node has no way to create an empty context, so the one in which the library was loaded stands in for it. */
-const backgroundScope = new AsyncResource('RedisLockBackground');
+const backgroundScope = new BackgroundScope('RedisLockBackground');
 
 /** Calls `work` at once. Whatever it starts does not inherit the caller's context, but the caller keeps its own. */
 export function runDetached<Args extends unknown[], T>(work: (...args: Args) => T, ...args: Args): T {

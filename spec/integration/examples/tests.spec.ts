@@ -44,4 +44,21 @@ describe('The example unit tests', function () {
       expect(stripVTControlCharacters(stdout + stderr)).to.match(summary);
     });
   }
+
+  it('leave no handle that Jest reports as open', async () => {
+    const library = join(project, 'library.js');
+    await build({ entryPoints: [join(ROOT, 'lib', 'index.ts')], outfile: library, bundle: true, platform: 'node' });
+    // The interval keeps the test's modules from being garbage collected, which would hide their async resources.
+    const test = `const lock = new (require('./library').RedisLock)('memory://handles');
+      setInterval(() => {}, 60000).unref();
+      afterAll(() => lock.close());
+      test('locks', () => lock.mutex('key').withLock(() => {}), 60000);`;
+    writeFileSync(join(project, 'handles.test.js'), test);
+    const jest = [join(ROOT, 'node_modules/jest/bin/jest.js'), '--rootDir=.', '--transform={}', '--detectOpenHandles'];
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, [...jest, 'handles'], { cwd: project });
+
+    expect(stripVTControlCharacters(stdout + stderr))
+      .to.match(/Tests: +1 passed/)
+      .and.not.to.contain('open handle');
+  });
 });
