@@ -8,6 +8,15 @@
  * - The **wait queue** on each master orders the processes. A release reserves the key for the first process in it and
  *   notifies that process, so a contending call sleeps until a notification, the holder's expiry, or its next retry.
  *
+ * The loop owns the control flow. Each of its helpers answers one question:
+ *
+ * - May this call send attempts? `LocalQueue`.
+ * - What does an attempt send, and how many rounds does it take? `Attempts`, with `FollowUpRounds`, `PermitPicker` and
+ *   `KeyReservations`.
+ * - When is the next retry, and when does the call give up? `RetrySchedule`, with `RetryBackoff` and `ProgressTracker`.
+ * - Is there a reason to try sooner? `ReleaseListener` and `ReleaseMessages` report a release, and `retryHints` an expiry.
+ * - Has the call been cancelled? `Cancellation`.
+ *
  * Waiting only affects speed and fairness. Mutual exclusion rests on the quorum round of each attempt alone.
  */
 import type { Lease } from '../lease/Lease';

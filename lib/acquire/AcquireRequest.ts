@@ -26,11 +26,6 @@ export interface AcquireRequest {
   readonly ttlMs: number;
   /** How long to wait for the lock. If it is null, `options.retries` alone decides. */
   readonly timeoutMs: number | null;
-  /**
-   * The end of the timeout on the monotonic clock, which limits the extra rounds within an attempt. It is Infinity without a
-   * timeout, and also for a timeout of 0: that call makes a single attempt, which must be allowed to reach a decision.
-   */
-  readonly deadlineMs: number;
   /** When the timeout began, on the monotonic clock, if the call first had to open the lock. */
   readonly startedMs?: number;
   readonly signal: AbortSignal | null;

@@ -100,7 +100,7 @@ export class Attempts {
       return lastFailure ?? masterSet.overloadedAttempt();
     try {
       const rounds = fencing ? masterSet.fencing : masterSet.rounds;
-      const followUps = new FollowUpRounds(this.session, this.request, this.waiter.queue, this.#permitPicker);
+      const followUps = new FollowUpRounds(this.session, this.schedule, this.waiter.queue, this.#permitPicker);
       for (;;) {
         const options = { ignoredContenders: followUps.ignoredContenders, kind };
         const result = await rounds.acquire(this.redisKeys(), ttlMs, queueEntry, options);
@@ -118,7 +118,7 @@ export class Attempts {
   /** The attempt at the deadline also gets a chance, because a round ahead of it ends within `node_timeout`. */
   #waitForCapacity(): Promise<boolean> {
     const { roundLimiter, options } = this.session;
-    const deadlineMs = Math.max(this.request.deadlineMs, performance.now() + options.nodeTimeoutMs);
+    const deadlineMs = Math.max(this.schedule.attemptDeadlineMs, performance.now() + options.nodeTimeoutMs);
     return roundLimiter.acquireQueue.wait(deadlineMs, this.request.signal);
   }
 
@@ -129,8 +129,8 @@ export class Attempts {
    */
   async #deferToOtherContender(delayMs: number): Promise<boolean> {
     const nowMs = performance.now();
-    if (nowMs >= this.request.deadlineMs) return false;
-    const wakeAtMs = Math.min(nowMs + delayMs, this.request.deadlineMs);
+    if (nowMs >= this.schedule.attemptDeadlineMs) return false;
+    const wakeAtMs = Math.min(nowMs + delayMs, this.schedule.attemptDeadlineMs);
     while ((await this.cancellation.sleep(wakeAtMs)) !== 'timeout') {
       if (this.cancellation.isCancelled) return false;
     }

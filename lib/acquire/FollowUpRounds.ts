@@ -9,10 +9,10 @@
 import type { FailedAttempt } from '../quorum/QuorumLock';
 import { SplitVoteRetries } from '../quorum/splitVotes';
 import { hasLateVote } from '../quorum/Votes';
-import type { AcquireRequest } from './AcquireRequest';
 import type { AcquireSession } from './AcquireSession';
 import type { LocalQueue } from './LocalQueue';
 import { hasFreePermit, type PermitPicker } from './PermitPicker';
+import type { RetrySchedule } from './RetrySchedule';
 
 const NO_CONTENDERS: ReadonlySet<string> = new Set();
 
@@ -28,7 +28,7 @@ export class FollowUpRounds {
 
   constructor(
     private readonly session: AcquireSession,
-    private readonly request: AcquireRequest,
+    private readonly schedule: RetrySchedule,
     private readonly queue: LocalQueue,
     private readonly permitPicker: PermitPicker | null,
   ) {
@@ -74,7 +74,7 @@ export class FollowUpRounds {
     // (see lib/admission). That has to happen before the round is sent: otherwise they would grant a lock that does not
     // count, and could not be asked to roll it back until they are admitted again.
     this.#hasStalled = this.session.masterSet.detectStall();
-    this.#suggestionDeadlineMs = Math.min(this.request.deadlineMs, nowMs + this.session.options.nodeTimeoutMs);
+    this.#suggestionDeadlineMs = Math.min(this.schedule.attemptDeadlineMs, nowMs + this.session.options.nodeTimeoutMs);
   }
 
   /** @returns whether the masters have suggested a free permit that the next round should ask for */

@@ -10,7 +10,7 @@ import type { LockOptions } from '../config/LockOptions';
 import type { Subscriber } from '../master/connection/Subscription';
 import type { Master } from '../master/Master';
 import { HEARTBEAT_PREFIX, RUNNER_UP_PREFIX } from '../protocol/constants';
-import { lockNameOf } from '../protocol/lockKinds';
+import { EXCLUSIVE, lockNameOf } from '../protocol/lockKinds';
 import { channelName, type QueueEntry } from '../protocol/waitQueue';
 import type { MasterSet } from '../quorum/MasterSet';
 import type { KeyReservations } from './KeyReservations';
@@ -21,6 +21,13 @@ import type { RetrySchedule } from './RetrySchedule';
 
 /** A queue entry outlives its waiter's next retry delay by this much, so that a late retry does not lose its position. */
 const QUEUE_ENTRY_GRACE_MS = 1000;
+
+/** A request to leave the wait queues of some keys, which at least one master has not received. */
+interface MissedRemoval {
+  readonly keys: readonly string[];
+  readonly waiterId: string;
+  readonly expiresAtMs: number;
+}
 
 /** Connects the local queues of a session to the wait queues and release notifications of its masters. */
 export class ReleaseListener {
@@ -34,7 +41,7 @@ export class ReleaseListener {
    * worth removing: if other waiters keep the queue alive, it costs one needless notification, which `#onMessage`
    * passes on.
    */
-  readonly #missedRemovals = new Map<string, { readonly names: readonly string[]; readonly expiresAtMs: number }>();
+  readonly #missedRemovals = new Map<string, MissedRemoval>();
 
   constructor(
     private readonly masterSet: MasterSet,
@@ -75,13 +82,13 @@ export class ReleaseListener {
     queue: LocalQueue,
     schedule: RetrySchedule,
     reservations: KeyReservations,
-    isSemaphore = false,
+    wantsPermit = false,
   ): QueueEntry {
-    const takesAnyReservation = isSemaphore && queue.releaseMessages.reservedKey !== null;
+    const takesAnyReservation = wantsPermit && queue.releaseMessages.reservedKey !== null;
     queue.releaseMessages.clear();
     queue.mayBeInWaitQueue = true;
     return {
-      waiterId: this.#waiterIdOf(queue.name),
+      waiterId: this.#waiterIdOf(queue),
       startedMs: schedule.startedMs,
       queueTtlMs: Math.ceil(schedule.maxDelayMs) + QUEUE_ENTRY_GRACE_MS,
       ...reservations.nextRequest(schedule.startedMs),
@@ -97,7 +104,7 @@ export class ReleaseListener {
   cancelOtherReservations(queue: LocalQueue, [held]: readonly string[]): void {
     if (queue.first !== null) return;
     for (const key of queue.releaseMessages.takeReservedKeys()) {
-      if (key !== held) this.masterSet.rounds.leaveWaitQueues([key], this.#waiterIdOf(queue.name));
+      if (key !== held) this.masterSet.rounds.leaveWaitQueues([key], this.#waiterIdOf(queue));
     }
   }
 
@@ -110,7 +117,7 @@ export class ReleaseListener {
     if (!queue.mayBeInWaitQueue) return;
     queue.mayBeInWaitQueue = false;
     const keys = [...new Set([...names, ...queue.releaseMessages.takeReservedKeys()])];
-    this.masterSet.rounds.leaveWaitQueues(keys, this.#waiterIdOf(queue.name));
+    this.masterSet.rounds.leaveWaitQueues(keys, this.#waiterIdOf(queue));
     if (this.masterSet.masters.every(({ state }) => state.kind === 'ready')) return;
     const nowMs = performance.now();
     // A master may stay down for days, so expired entries are dropped here. The map is kept in order of expiry.
@@ -120,7 +127,8 @@ export class ReleaseListener {
     }
     this.#missedRemovals.delete(queue.name);
     this.#missedRemovals.set(queue.name, {
-      names: keys,
+      keys,
+      waiterId: this.#waiterIdOf(queue),
       expiresAtMs: nowMs + MAX_RETRY_DELAY_MS + QUEUE_ENTRY_GRACE_MS,
     });
   }
@@ -130,12 +138,11 @@ export class ReleaseListener {
    * take its stale queue entries for live waiters and reserve keys for them.
    */
   #repeatMissedRemovals(): void {
-    for (const [name, { names, expiresAtMs }] of this.#missedRemovals) {
+    for (const [name, { keys, waiterId, expiresAtMs }] of this.#missedRemovals) {
       const hasExpired = performance.now() > expiresAtMs;
       if (hasExpired || this.masterSet.masters.every(({ state }) => state.kind === 'ready'))
         this.#missedRemovals.delete(name);
-      if (!hasExpired && this.queues.find(name) === null)
-        this.masterSet.rounds.leaveWaitQueues(names, this.#waiterIdOf(name));
+      if (!hasExpired && this.queues.find(name) === null) this.masterSet.rounds.leaveWaitQueues(keys, waiterId);
     }
   }
 
@@ -148,24 +155,19 @@ export class ReleaseListener {
     const colon = message.indexOf(':');
     const [name, key] = [message.slice(isRunnerUp ? RUNNER_UP_PREFIX.length : 0, colon), message.slice(colon + 1)];
     const prefix = name.slice(0, name.indexOf(' '));
-    // The queue's prefix, which is unrelated to the key prefix, is empty for a single-key mutex and one character for a
-    // reader or a semaphore. Such a queue is named `PREFIX:LOCK`. Any other queue, such as that of a multi-key lock,
-    // has a longer prefix that identifies it alone, and is named `PREFIX:`.
-    const queue = this.queues.find(
-      `${prefix}:${prefix.length > 1 ? '' : lockNameOf(key.slice(this.options.keyPrefix.length))}`,
-    );
+    const queue = this.queues.findNotified(prefix, lockNameOf(key.slice(this.options.keyPrefix.length)));
     if (isRunnerUp) queue?.releaseMessages.addRunnerUp();
     else if ((queue?.first ?? null) !== null) queue?.releaseMessages.add(master, key);
     // No local waiter wants the reserved key: the removal from the wait queue was lost, or the last waiter took another
     // permit. Pass the key on, unless this process holds it as a single-key mutex. That is usually a late notification
     // from the slowest master, where the holder's own acquire is about to use the reservation.
-    else if (prefix !== '' || queue === null || queue.hasExpiredHolder)
+    else if (prefix !== EXCLUSIVE.queuePrefix || queue === null || queue.hasExpiredHolder)
       this.masterSet.rounds.leaveWaitQueues([key], this.#instanceId + name);
     queue?.first?.wake('ready');
   }
 
   /** The id of a local queue in the masters' wait queues: the instance id, the queue's prefix, a space and the owner. */
-  #waiterIdOf(name: string): string {
-    return `${this.#instanceId}${name.slice(0, name.indexOf(':'))} ${this.masterSet.owner}`;
+  #waiterIdOf({ prefix }: LocalQueue): string {
+    return `${this.#instanceId}${prefix} ${this.masterSet.owner}`;
   }
 }

@@ -15,6 +15,7 @@
  * All points in time are in ms on the monotonic clock.
  */
 import type { LockOptions } from '../config/LockOptions';
+import { Deadline } from '../time/Deadline';
 import { RetryBackoff } from './RetryBackoff';
 
 /** `retriesAreSet` tells a configured `retries` from the default, which does not limit a call that has a timeout. */
@@ -38,7 +39,8 @@ export class RetrySchedule {
   /** The scheduled retry is not brought forward beyond this time. */
   #earliestRetryMs = 0;
   readonly #backoff: RetryBackoff;
-  #deadlineMs: number;
+  /** The end of the timeout. A call has no other deadline. */
+  readonly #deadline: Deadline;
   readonly #windowMs: number;
   #windowStartMs: number;
   /** Infinity if the number of retries does not limit this call. */
@@ -50,13 +52,13 @@ export class RetrySchedule {
   /** @param timeoutMs null if the call has no timeout */
   constructor(
     private readonly options: RetryOptions,
-    timeoutMs: number | null,
+    private readonly timeoutMs: number | null,
     readonly startedMs = performance.now(),
   ) {
     const { retries, retriesAreSet, retryTimeoutMs } = options;
     const isLimitedByRetries = retries !== -1 && (timeoutMs === null || retriesAreSet);
     this.#backoff = new RetryBackoff(options);
-    this.#deadlineMs = timeoutMs === null ? Infinity : this.startedMs + timeoutMs;
+    this.#deadline = new Deadline(startedMs + (timeoutMs ?? Infinity));
     this.#windowMs = retries === -1 ? Infinity : retries * retryTimeoutMs;
     this.#windowStartMs = startedMs;
     this.#maxRetries = isLimitedByRetries ? retries : Infinity;
@@ -70,7 +72,15 @@ export class RetrySchedule {
   }
 
   get isPastDeadline(): boolean {
-    return performance.now() >= this.#deadlineMs;
+    return this.#deadline.hasPassed;
+  }
+
+  /**
+   * Until when an attempt may wait or send further rounds. A timeout of 0 sets no such limit: that call makes a single
+   * attempt, which must be allowed to reach a decision.
+   */
+  get attemptDeadlineMs(): number {
+    return this.timeoutMs === 0 ? Infinity : this.#deadline.atMs;
   }
 
   get canRetry(): boolean {
@@ -84,7 +94,7 @@ export class RetrySchedule {
    * @param hasContender whether a call ahead of this one is sending attempts
    */
   localQueueDeadlineMs(lastProgressMs: number, hasContender = false): number {
-    if (this.#deadlineMs < Infinity) return this.#deadlineMs;
+    if (this.#deadline.atMs < Infinity) return this.#deadline.atMs;
     // Only the contender can see a change of holder in another process, and it may not see it until its last retry. The
     // calls behind it therefore wait for the longest time that its retries can take.
     const { retries } = this.options;
@@ -100,8 +110,8 @@ export class RetrySchedule {
   scheduleNext(hints: Partial<RetryHints> = {}): boolean {
     const { position = null, hasProgress = false, isOutage = false, latestMs = Infinity } = hints;
     const nowMs = performance.now();
-    if (hasProgress && this.#deadlineMs === Infinity) this.#restartWindow(nowMs);
-    if (this.#delaysLeft <= 0 || nowMs >= this.#deadlineMs) return false;
+    if (hasProgress && this.#deadline.atMs === Infinity) this.#restartWindow(nowMs);
+    if (this.#delaysLeft <= 0 || nowMs >= this.#deadline.atMs) return false;
 
     this.#adjustBackoff(position, hasProgress);
     this.#delaysLeft -= 1;
@@ -110,7 +120,7 @@ export class RetrySchedule {
     // Thousands of calls that retry during an outage would leave this process no time to reconnect.
     const waitsForEndOfOutage = isOutage && this.#maxRetries === Infinity;
     const delayMs = waitsForEndOfOutage ? Infinity : this.#backoff.nextDelayMs();
-    this.nextAttemptMs = Math.min(Math.max(nowMs + delayMs, this.#earliestRetryMs), this.#deadlineMs, latestMs);
+    this.nextAttemptMs = Math.min(Math.max(nowMs + delayMs, this.#earliestRetryMs), this.#deadline.atMs, latestMs);
     return true;
   }
 
@@ -127,9 +137,7 @@ export class RetrySchedule {
    * @returns whether it may be made. The attempt at the deadline always may
    */
   consumeRetry(): boolean {
-    // An application's tests may fake the timers but not the clock, and then a sleep ends before its time. The deadline moves
-    // earlier by the time that was skipped, or the call would never time out.
-    this.#deadlineMs -= Math.max(0, this.nextAttemptMs - performance.now());
+    this.#deadline.onSleptUntil(this.nextAttemptMs);
     return this.#countRetry();
   }
 

@@ -183,7 +183,7 @@ export class Locker<Held extends Lease = Lease> {
     const { context, signal = null, timeout = null } = options;
     const request = this.#buildRequest(await this.#lock[SESSION_FOR_CALL](context, signal, timeout), options);
     // The time spent on connecting counts against the timeout.
-    return timeout === null || timeout === 0 ? request : { ...request, startedMs, deadlineMs: startedMs + timeout };
+    return timeout === null || timeout === 0 ? request : { ...request, startedMs };
   }
 
   #buildRequest(session: Session, options: LockerOptions): AcquireRequest {

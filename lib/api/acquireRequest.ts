@@ -11,7 +11,7 @@ import type { LeaseOptions } from './options';
 import { checkReservedNames, checkReservedSuffixes } from './validation';
 
 /**
- * Builds the request, and starts its timeout. The keys and the options must have been checked already.
+ * Builds the request. The keys and the options must have been checked already.
  *
  * @param kind null if the options `shared` and `places` determine it
  * @param maxTtlMs replaces the usual limit of the TTL
@@ -33,7 +33,6 @@ export function buildAcquireRequest(
     keys,
     ttlMs: Math.min(ttlMs, leasePolicy.maxHoldMs),
     timeoutMs,
-    deadlineMs: timeoutMs === null || timeoutMs === 0 ? Infinity : performance.now() + timeoutMs,
     signal: options.signal ?? null,
     leasePolicy,
     fencing: options.fencing ?? false,

@@ -6,8 +6,7 @@ import { ReleaseListener } from '../../../lib/acquire/ReleaseListener';
 import type { RetrySchedule } from '../../../lib/acquire/RetrySchedule';
 import type { LockOptions } from '../../../lib/config/LockOptions';
 import type { Subscriber } from '../../../lib/master/connection/Subscription';
-import { semaphoreOf } from '../../../lib/protocol/lockKinds';
-import { permitKey } from '../../../lib/protocol/lockKinds';
+import { permitKey, semaphoreOf } from '../../../lib/protocol/lockKinds';
 import type { MasterSet } from '../../../lib/quorum/MasterSet';
 import { flushPromises } from './localWaiters';
 

@@ -35,6 +35,14 @@ describe('RetrySchedule', () => {
     return timesMs;
   }
 
+  it('sets no deadline for an attempt if the timeout is missing or 0', () => {
+    expect([scheduleOf(null).attemptDeadlineMs, scheduleOf(0).attemptDeadlineMs]).to.eql([Infinity, Infinity]);
+  });
+
+  it('ends an attempt when the timeout does', () => {
+    expect(scheduleOf(500).attemptDeadlineMs).to.equal(performance.now() + 500);
+  });
+
   it('does not move the deadline for a retry that is made before a scheduled one is due', () => {
     const schedule = scheduleOf(1000);
     schedule.scheduleNext();
