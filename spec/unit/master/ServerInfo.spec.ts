@@ -22,6 +22,12 @@ describe('ServerInfo', () => {
     expect(['6.0.17', '6.2.7', '6.3.4', '7.0.0', '7.2.4', '255.255.255', ''].map(ignores)).not.to.include(true);
   });
 
+  it('does not guess an eviction policy that the server does not report', () => {
+    expect(parse('maxmemory_policy:volatile-lru').maxmemoryPolicy).to.equal('volatile-lru');
+    expect(parse('role:master').maxmemoryPolicy).to.equal(null);
+    expect(parseServerInfo(null, 7, null).maxmemoryPolicy).to.equal(null);
+  });
+
   it('discards the connection id 0, for which CLIENT KILL on Redis 6 would close all connections', () => {
     expect(parseServerInfo('role:master', 0, null).connectionId).to.equal(null);
   });
