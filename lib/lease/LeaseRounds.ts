@@ -39,7 +39,7 @@ export interface LeaseSession {
   readonly observer: Observer;
   readonly localQueues: { readonly expiryPoller: ExpiryPoller };
   readonly roundLimiter: RoundLimiter;
-  readonly renewer: { has(lease: LeaseInfo): boolean; reschedule(lease: LeaseInfo): void };
+  readonly renewer: { has(lease: object): boolean; reschedule(lease: object): void };
   /**
    * When each cause of a failed extension last occurred. An outage affects all leases, and should be logged only once.
    */

@@ -3,8 +3,11 @@ import { MAX_CONCURRENT_ROUNDS } from '../quorum/RoundLimiter';
 import { SharedTimer } from '../time/Timer';
 import type { Lease } from './Lease';
 
+/** What the renewer needs from a lease. */
+export type Renewable = Pick<Lease, 'remaining' | 'isValid' | 'verify' | 'watchExpiry' | 'remainingMaxHoldMs' | 'renew'>;
+
 interface Renewal {
-  readonly lease: Lease;
+  readonly lease: Renewable;
   readonly ttlMs: number;
   /** When the next renewal is due, on the monotonic clock. Infinity while none is scheduled. */
   dueMs: number;
@@ -25,8 +28,8 @@ const CAPACITY_FRACTION = 0.75;
 const BATCH_WINDOW_MS = 25;
 
 export class Renewer {
-  readonly #batchesByDueMs = new Map<number, Map<Lease, Renewal>>();
-  readonly #renewals = new WeakMap<Lease, Renewal>();
+  readonly #batchesByDueMs = new Map<number, Map<Renewable, Renewal>>();
+  readonly #renewals = new WeakMap<Renewable, Renewal>();
   /** The renewals that are due but not yet started, sorted so that the lease that expires first is at the end. */
   readonly #backlog: { readonly renewal: Renewal; readonly expiresAtMs: number }[] = [];
   #inFlight = 0;
@@ -37,27 +40,27 @@ export class Renewer {
   constructor(private readonly roundCapacity = (): number => MAX_CONCURRENT_ROUNDS) {}
 
   /** Starts renewing a lease, each time to `ttlMs`. */
-  add(lease: Lease, ttlMs: number): void {
+  add(lease: Renewable, ttlMs: number): void {
     // If renewals fail until the lease expires, its holder must be told even though it never looks at the lease.
     lease.watchExpiry();
     const renewal = { lease, ttlMs, dueMs: Infinity };
     this.#renewals.set(lease, renewal);
-    this.#schedule(renewal, ttlMs / 3);
+    this.#schedule(renewal, renewalDelayMs(renewal));
   }
 
   /** Whether this lease is renewed automatically. */
-  has(lease: Lease): boolean {
+  has(lease: Renewable): boolean {
     return this.#renewals.has(lease);
   }
 
   /** Brings the next renewal forward after `extend` has shortened a lease, which might otherwise expire before it. */
-  reschedule(lease: Lease): void {
+  reschedule(lease: Renewable): void {
     const renewal = this.#renewals.get(lease);
     if (renewal !== undefined) this.#schedule(renewal, lease.remaining() / 3);
   }
 
   /** Forgets a lease that has ended. Its next renewal may be days away, and would keep it in memory. */
-  remove(lease: Lease): void {
+  remove(lease: Renewable): void {
     const renewal = this.#renewals.get(lease);
     if (renewal !== undefined) this.#unschedule(renewal);
     this.#renewals.delete(lease);
@@ -83,7 +86,7 @@ export class Renewer {
     const dueMs = Math.floor((performance.now() + delayMs) / stepMs) * stepMs;
     if (renewal.dueMs <= dueMs) return;
     this.#unschedule(renewal);
-    const batch = this.#batchesByDueMs.get(dueMs) ?? new Map<Lease, Renewal>();
+    const batch = this.#batchesByDueMs.get(dueMs) ?? new Map<Renewable, Renewal>();
     this.#batchesByDueMs.set(dueMs, batch.set(renewal.lease, renewal));
     renewal.dueMs = dueMs;
     this.#timer.start(dueMs);
@@ -131,9 +134,12 @@ export class Renewer {
       // `maxHold` cap.
       return cappedTtlMs >= MIN_RENEWAL_MS && cappedTtlMs > lease.remaining() ? ttlMs : 0;
     };
-    let nextMs = ttlMs / 3;
+    let nextMs: number;
     try {
+      // After a renewal up to `maxHold`, little validity is no reason to hurry, because no round could add to it.
+      const reachesMaxHold = lease.remainingMaxHoldMs() <= ttlMs;
       await lease.renew(chooseTtl);
+      nextMs = reachesMaxHold ? ttlMs / 3 : renewalDelayMs(renewal);
     } catch {
       // Silence decides nothing: the old validity stands, and the renewal is retried while it lasts.
       nextMs = Math.min(ttlMs / 10, lease.remaining() / 3);
@@ -141,4 +147,9 @@ export class Renewer {
     if (!lease.isValid()) return lease.verify();
     if (lease.remainingMaxHoldMs() >= MIN_RENEWAL_MS) this.#schedule(renewal, nextMs);
   }
+}
+
+/** A third of the TTL, unless the round that granted it was so slow that the lease would be about to expire by then. */
+function renewalDelayMs({ lease, ttlMs }: Renewal): number {
+  return Math.min(ttlMs / 3, lease.remaining() / 2);
 }

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { BadRequestException, ConfigException, ConflictException } from 'pip-services4-commons-node';
 import { spy } from 'sinon';
-import type { FencedLease, Locker, LockerOptions, RedisLock } from '../../../lib';
+import type { FencedLease, Lease, Locker, LockerOptions, RedisLock } from '../../../lib';
 import { Renewer } from '../../../lib/lease/Renewer';
 import { until } from '../../support/until';
 import {
@@ -109,7 +109,7 @@ describe('A mutex', () => {
       await lock.mutex('d').acquire();
       await lock.mutex('e', { autoRenew: false }).withLock(callback);
       await lock.mutex('f').withLock(callback, { autoRenew: false });
-      expect(add.args.map(([lease]) => lease.keys.join())).to.deep.equal(['a', 'b', 'c']);
+      expect(add.args.map(([lease]) => (lease as Lease).keys.join())).to.deep.equal(['a', 'b', 'c']);
     } finally {
       add.restore();
     }

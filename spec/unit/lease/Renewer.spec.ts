@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
-import type { Lease } from '../../../lib/lease/Lease';
 import { Renewer } from '../../../lib/lease/Renewer';
 import { MAX_CONCURRENT_ROUNDS } from '../../../lib/quorum/RoundLimiter';
 import { activeTimers } from '../../support/activeTimers';
@@ -21,6 +20,8 @@ class ScriptedLease {
   nextResult: 'extended' | 'no-quorum' | 'lost' | 'never' = 'extended';
   /** An extension by the holder, which a renewal has to wait for. */
   pendingExtension: Promise<void> | null = null;
+  /** How much of its TTL each extension uses up. */
+  latencyMs = 0;
   #expiresAtMs: number;
 
   /** Whether the renewer has asked for an expiry timer. */
@@ -53,7 +54,7 @@ class ScriptedLease {
     if (this.nextResult === 'never') await new Promise(() => {});
     if (this.nextResult === 'lost') this.end();
     if (this.nextResult !== 'extended') throw new Error(this.nextResult);
-    this.#expiresAtMs = performance.now() + ttlMs;
+    this.#expiresAtMs = performance.now() + ttlMs - this.latencyMs;
   }
 }
 
@@ -71,7 +72,7 @@ describe('Renewer', () => {
   });
 
   function startRenewing(lease: ScriptedLease, ttlMs = TTL_MS): ScriptedLease {
-    renewer.add(lease as unknown as Lease, ttlMs);
+    renewer.add(lease, ttlMs);
     return lease;
   }
 
@@ -96,7 +97,7 @@ describe('Renewer', () => {
   it('forgets a removed lease, and keeps renewing the others', async () => {
     const [ended, held] = [startRenewing(new ScriptedLease()), startRenewing(new ScriptedLease())];
     ended.end();
-    renewer.remove(ended as unknown as Lease);
+    renewer.remove(ended);
     await clock.tickAsync(TTL_MS / 3);
 
     expect(ended.verifyCount).to.equal(0);
@@ -115,7 +116,7 @@ describe('Renewer', () => {
     const held = startRenewing(new ScriptedLease());
     const template = new ScriptedLease();
     for (let index = 1; index <= 150_000; index++) {
-      renewer.add({ ...template } as unknown as Lease, 3 * (TTL_MS + BATCH_WINDOW_MS * index));
+      renewer.add({ ...template, renew: async () => {} }, 3 * (TTL_MS + BATCH_WINDOW_MS * index));
     }
     await clock.tickAsync(TTL_MS / 3);
 
@@ -145,6 +146,24 @@ describe('Renewer', () => {
       expect(lease.extensions.length).to.be.within(120, 190);
     });
   }
+
+  it('keeps a lease whose acquire has used up most of its validity', async () => {
+    const lease = startRenewing(new ScriptedLease(TTL_MS / 4));
+    await clock.tickAsync(TTL_MS);
+
+    expect(lease.isValid()).to.equal(true);
+  });
+
+  it('keeps a lease whose renewal has used up most of its validity', async () => {
+    const lease = startRenewing(new ScriptedLease());
+    lease.latencyMs = 0.75 * TTL_MS;
+    await clock.tickAsync(TTL_MS / 3);
+    expect(lease.extensions).to.have.length(1);
+    lease.latencyMs = 0;
+    await clock.tickAsync(TTL_MS);
+
+    expect(lease.isValid()).to.equal(true);
+  });
 
   it('uses one timer for a thousand leases', async () => {
     const leases = Array.from({ length: 1000 }, (_, index) => {
