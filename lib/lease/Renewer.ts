@@ -4,7 +4,10 @@ import { SharedTimer } from '../time/Timer';
 import type { Lease } from './Lease';
 
 /** What the renewer needs from a lease. */
-export type Renewable = Pick<Lease, 'remaining' | 'isValid' | 'verify' | 'watchExpiry' | 'remainingMaxHoldMs' | 'renew'>;
+export type Renewable = Pick<
+  Lease,
+  'remaining' | 'isValid' | 'verify' | 'watchExpiry' | 'remainingMaxHoldMs' | 'renew'
+>;
 
 interface Renewal {
   readonly lease: Renewable;

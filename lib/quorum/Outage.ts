@@ -49,7 +49,7 @@ export class OutageLimit {
    * @param nodeTimeoutMs the longest that one connection attempt can take
    */
   constructor(
-    private readonly outage: Outage,
+    private readonly outage: Pick<Outage, 'sinceMs'>,
     private readonly limitMs: number,
     private readonly nodeTimeoutMs: number,
   ) {}
