@@ -15,11 +15,12 @@ const ROOT = join(__dirname, '..', '..', '..');
  *
  * - `02a1cab` is the last one that stores format 1 on the masters.
  * - `481c692` stores early format 2, which does not detect overlapping memberships.
- * - `62f238e7` stores format 2 with all of its fields.
+ * - `62f238e7` stores format 2 with the fields for joint quorums.
+ * - `484aa85d` adds crash vectors to format 2, and uses the same membership ids as the current version.
  */
-export type Commit = '02a1cab' | '481c692' | '62f238e7';
+export type Commit = '02a1cab' | '481c692' | '62f238e7' | '484aa85d';
 
-export const COMMITS: readonly Commit[] = ['02a1cab', '481c692', '62f238e7'];
+export const COMMITS: readonly Commit[] = ['02a1cab', '481c692', '62f238e7', '484aa85d'];
 
 /** Returns the library as it was at a commit. */
 export function releasedVersion(commit: Commit): typeof Library {
@@ -38,7 +39,7 @@ export function bundleOf(commit: Commit, extraModule = ''): string {
 }
 
 function build(commit: Commit, extraModule: string, bundle: string): void {
-  const folder = mkdtempSync(join(tmpdir(), 'former-'));
+  const folder = mkdtempSync(join(tmpdir(), 'released-'));
   try {
     execFileSync('tar', ['-xzf', join(__dirname, `${commit}.tar.gz`), '-C', folder]);
     const outfile = join(folder, 'bundle.js');
