@@ -2791,7 +2791,7 @@ local function mergeIntoKey(key, copies)
     if keyTtlMs == -1 then return nil end
     forEachToken(list, add)
   end
-  for _, copy in ipairs(copies) do add(copy.token, nowMs() + copy.ttlMs) end
+  for _, copy in ipairs(copies) do add(copy.token, nowMs() + tonumber(copy.ttlMs)) end
   local entries, lastExpiryMs = {}, 0
   for _, token in ipairs(tokens) do
     if expiries[token] > nowMs() then table.insert(entries, listEntry(token, expiries[token])) end
@@ -3848,12 +3848,14 @@ return { 'accepted' }
   writeGuard: `--!df flags=allow-undeclared-keys
 if redis.replicate_commands then redis.replicate_commands() end
 local guardKey = KEYS[1]
-local expectedState, newState, incarnation, minFencingToken, hasUnknownFencingTokens = unpack(ARGV)
+local expectedState, newState, incarnation = ARGV[1], ARGV[2], ARGV[3]
+local minFencingToken, hasUnknownFencingTokens = tonumber(ARGV[4]), ARGV[5]
 local format, state, highest = unpack(redis.call('hmget', guardKey, 'format', 'memory', 'highest'))
 if format and format ~= '2' or (state or '') ~= expectedState then return 0 end
 if hasUnknownFencingTokens == '1' then
   local time = redis.call('time')
-  minFencingToken = math.max(minFencingToken, time[1] * 1000000 + time[2] + 60000000)
+  local clockMicros = tonumber(time[1]) * 1000000 + tonumber(time[2])
+  minFencingToken = math.max(minFencingToken, clockMicros + 60000000)
 end
 local write = { 'hset', guardKey, 'format', '2', 'memory', newState, 'life', incarnation }
 local result = redis.pcall(unpack(write))
@@ -3862,7 +3864,7 @@ if type(result) == 'table' then
   redis.pcall('hdel', guardKey, 'none')
   redis.call(unpack(write))
 end
-if tonumber(minFencingToken) > tonumber(highest or '0') then
+if minFencingToken > tonumber(highest or '0') then
   redis.call('hset', guardKey, 'highest', string.format('%.0f', minFencingToken))
 end
 for i = 6, #ARGV, 2 do redis.call('hset', guardKey, ARGV[i], ARGV[i + 1], 'claim' .. ARGV[i], '') end

@@ -68,7 +68,7 @@ local function mergeIntoKey(key, copies)
     if keyTtlMs == -1 then return nil end
     forEachToken(list, add)
   end
-  for _, copy in ipairs(copies) do add(copy.token, nowMs() + copy.ttlMs) end
+  for _, copy in ipairs(copies) do add(copy.token, nowMs() + tonumber(copy.ttlMs)) end
 
   local entries, lastExpiryMs = {}, 0
   for _, token in ipairs(tokens) do

@@ -20,7 +20,8 @@
   ../README.md defines the terms.
 ]]
 local guardKey = KEYS[1]
-local expectedState, newState, incarnation, minFencingToken, hasUnknownFencingTokens = unpack(ARGV)
+local expectedState, newState, incarnation = ARGV[1], ARGV[2], ARGV[3]
+local minFencingToken, hasUnknownFencingTokens = tonumber(ARGV[4]), ARGV[5]
 
 local format, state, highest = unpack(redis.call('hmget', guardKey, 'format', 'memory', 'highest'))
 if format and format ~= GUARD_FORMAT or (state or '') ~= expectedState then return 0 end
@@ -31,7 +32,8 @@ if format and format ~= GUARD_FORMAT or (state or '') ~= expectedState then retu
 -- small steps or through writeFencingToken.lua, and may be issued again.
 if hasUnknownFencingTokens == '1' then
   local time = redis.call('time')
-  minFencingToken = math.max(minFencingToken, time[1] * 1000000 + time[2] + MAX_CLOCK_LEAD_MICROS)
+  local clockMicros = tonumber(time[1]) * 1000000 + tonumber(time[2])
+  minFencingToken = math.max(minFencingToken, clockMicros + MAX_CLOCK_LEAD_MICROS)
 end
 
 -- A master at its memory limit must still accept a note, or no other master could recover from it. Redis checks
@@ -43,7 +45,7 @@ if type(result) == 'table' then
   redis.pcall('hdel', guardKey, 'none')
   redis.call(unpack(write))
 end
-if tonumber(minFencingToken) > tonumber(highest or '0') then
+if minFencingToken > tonumber(highest or '0') then
   redis.call('hset', guardKey, 'highest', string.format('%.0f', minFencingToken))
 end
 -- A change of admission also ends any copy for that membership, so its claim is cleared.
