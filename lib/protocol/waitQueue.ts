@@ -21,6 +21,8 @@ export interface QueueEntry {
   readonly waiterId: string;
   /** When the wait began, on the monotonic clock. */
   readonly startedMs: number;
+  /** Whether the master reads the same clock, which only a `memory://` master does. See {@link encodeWaitTime}. */
+  readonly sharesClock?: boolean;
   /** How long the entry stays valid on a master without another attempt. */
   readonly queueTtlMs: number;
   /**
@@ -48,11 +50,13 @@ export function encodeLeaveQueues(waiterId: string): readonly ScriptArgument[] {
 }
 
 /**
- * How long a caller has waited so far, in ms with three decimals. Masters get a duration and not a start time, so the
- * order of a queue does not depend on the clocks of the clients.
+ * The argument by which a master orders its queue. Redis is told how long the caller has waited, in ms with three
+ * decimals, so that the order does not depend on the clocks of the clients. A `memory://` master is told when the wait
+ * began. Its waiters arrive microseconds apart, so a short pause between encoding a duration and reading it would
+ * reorder them.
  */
-export function waitedMs(entry: QueueEntry): number {
-  return Math.round((performance.now() - entry.startedMs) * 1000) / 1000;
+export function encodeWaitTime({ startedMs, sharesClock }: QueueEntry): number {
+  return sharesClock === true ? startedMs : Math.round((performance.now() - startedMs) * 1000) / 1000;
 }
 
 /** The pub/sub channel on which the waiters of an instance are notified. */
