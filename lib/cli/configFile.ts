@@ -3,7 +3,7 @@
  * file, so anything that YAML or a template would read differently from how it looks is rejected.
  */
 import { closeSync, openSync, readSync } from 'node:fs';
-import { isCollection, isScalar, LineCounter, parseDocument, visit, type Document, type ErrorCode } from 'yaml';
+import { isCollection, isScalar, Lexer, LineCounter, parseDocument, visit, type Document, type ErrorCode } from 'yaml';
 import { flattenSettings } from '../contract/ConfigParams';
 import type { RedisLockConfigSource } from '..';
 import { UsageError } from './exitCodes';
@@ -16,6 +16,12 @@ const MISREAD_MARKER = '\0';
 
 /** Limits the time and memory spent on a file that was named by mistake, such as a log or a device. */
 const MAX_FILE_BYTES = 1024 * 1024;
+
+/**
+ * The parser builds several objects for each token, so a data file below {@link MAX_FILE_BYTES} could still exhaust a
+ * small heap. A setting takes about 8 tokens, so this leaves room for other components beside the largest lock.
+ */
+const MAX_TOKENS = 80_000;
 
 type FileErrorFactory = (problem: string) => UsageError;
 
@@ -33,6 +39,7 @@ const SYNTAX_ADVICE: Partial<Record<ErrorCode, string>> = {
   MISSING_CHAR: 'Check for a missing comma, bracket or closing quote, or a missing ": " after a key',
   MULTILINE_IMPLICIT_KEY: 'Check that every key is followed by a colon and a space',
   MULTIPLE_DOCS: 'The file contains several documents separated by ---. Keep only one',
+  RESOURCE_EXHAUSTION: 'It is nested too deeply. Check that it is the right file',
   UNEXPECTED_TOKEN: `${CHECK_BRACKETS}. ${QUOTE_SPECIAL}`,
 };
 
@@ -52,6 +59,7 @@ export function readConfigFile(file: string): RedisLockConfigSource {
     );
   };
   const text = readText(file, fileError);
+  if (hasTooManyTokens(text)) throw fileError('has too many entries for a configuration. Check that it is the right file');
   const commentLine = jsonCommentLine(text);
   if (commentLine !== null) {
     throw fileError(
@@ -104,6 +112,13 @@ function readText(file: string, fileError: FileErrorFactory): string {
   if (text.includes('\0')) throw fileError('is binary, or in an encoding such as UTF-16. Save it as UTF-8 text');
   // The parser does not recognize a lone carriage return as a line break.
   return text.replaceAll(/\r\n?/g, '\n');
+}
+
+/** The lexer yields one token at a time and keeps none, so counting them needs no memory. */
+function hasTooManyTokens(text: string): boolean {
+  const tokens = new Lexer().lex(text);
+  for (let count = 0; count <= MAX_TOKENS; count += 1) if (tokens.next().done === true) return false;
+  return true;
 }
 
 function parse(text: string, fileError: FileErrorFactory): object {
