@@ -181,7 +181,8 @@ function diagnoseUri(uri: string): string | null {
 /** Returns the host in lower case and without IPv6 brackets, or null if the string is not exactly one host. */
 export function parseHost(host: string): string | null {
   const bare = /^\[.*\]$/s.test(host) ? host.slice(1, -1) : host;
-  return isIPv6(bare) || /^[^\s,;:/@?#\\[\]"'\u2018\u2019\u201c\u201d]+$/.test(host) ? bare.toLowerCase() : null;
+  // `isIPv6` comes second, because its first calls take several ms.
+  return /^[^\s,;:/@?#\\[\]"'\u2018\u2019\u201c\u201d]+$/.test(host) || isIPv6(bare) ? bare.toLowerCase() : null;
 }
 
 /**
