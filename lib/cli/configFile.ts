@@ -59,7 +59,8 @@ export function readConfigFile(file: string): RedisLockConfigSource {
     );
   };
   const text = readText(file, fileError);
-  if (hasTooManyTokens(text)) throw fileError('has too many entries for a configuration. Check that it is the right file');
+  if (hasTooManyTokens(text))
+    throw fileError('has too many entries for a configuration. Check that it is the right file');
   const commentLine = jsonCommentLine(text);
   if (commentLine !== null) {
     throw fileError(

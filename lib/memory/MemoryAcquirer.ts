@@ -2,7 +2,15 @@
  * The four acquire scripts of a `memory://` master. Each public method takes the arguments and gives the replies of the
  * script with the same name in `lib/protocol/lua`, where the reasons for the rules are explained.
  */
-import { PERMIT_FINGERPRINT_LENGTH, RESERVATION_MS, RESERVED_PREFIX, YIELDED_FINGERPRINT } from '../protocol/constants';
+import {
+  MAX_EXAMINED_PERMITS,
+  MAX_PERMITS_WITHOUT_HINTS,
+  MAX_READERS,
+  PERMIT_FINGERPRINT_LENGTH,
+  RESERVATION_MS,
+  RESERVED_PREFIX,
+  YIELDED_FINGERPRINT,
+} from '../protocol/constants';
 import { kindOf, lockNameOf, permitKey, permitNumberOf } from '../protocol/lockKinds';
 import { holderIdOf, SECRET_LENGTH } from '../protocol/token';
 import { isReader, isReservation, type KeyHolder, type MemoryKeys } from './MemoryKeys';
@@ -26,7 +34,12 @@ type HolderDescription = readonly [holderId: string, owner: string, fingerprint?
 /** The result of `lua/lib/findPermit.lua`. */
 type PermitSearch =
   | { readonly free: number }
-  | { readonly free: null; readonly remainingMs: number; readonly otherCount: number; readonly fingerprint: string };
+  | {
+      readonly free: null;
+      readonly remainingMs: number;
+      readonly otherCount: number;
+      readonly fingerprint: string | null;
+    };
 
 export class MemoryAcquirer {
   /** The highest fencing token that this master has accepted. */
@@ -82,7 +95,7 @@ export class MemoryAcquirer {
     const isAvailable = takesAnyReservation === '1' ? holders.every(isReservation) : holders.length === 0;
     if (!hasYielded && (isAvailable || isSoleHolder(holders, attempt))) return this.#grant([key], attempt);
 
-    const [holderId, owner] = describeHolders(holders);
+    const [holderId, owner, keyFingerprint = null] = describeHolders(holders);
     const permitCount = kindOf(attempt.token).permitCount ?? 1;
     const search = this.#findPermit(key, permitCount);
     if (search.free !== null) {
@@ -90,7 +103,7 @@ export class MemoryAcquirer {
     }
     const isReservationSooner = hasYielded && (search.remainingMs < 0 || search.remainingMs > RESERVATION_MS);
     const remainingMs = isReservationSooner ? RESERVATION_MS : search.remainingMs;
-    const fingerprint = hasYielded ? YIELDED_FINGERPRINT : search.fingerprint;
+    const fingerprint = hasYielded ? YIELDED_FINGERPRINT : (search.fingerprint ?? keyFingerprint);
     return ['taken', remainingMs, this.#enqueue(key, attempt), holderId, owner, fingerprint, search.otherCount];
   }
 
@@ -107,13 +120,14 @@ export class MemoryAcquirer {
     const passesWriters = isReservedForUs || isRepair === '1';
     const { position, writerAliveMs } = this.#queueReader(key, waiter, areReaders, passesWriters);
 
-    if (areReaders && (isOurs || writerAliveMs === 0)) {
+    if (areReaders && (isOurs || (others.length < MAX_READERS && writerAliveMs === 0))) {
       const reply = this.#grant([key], attempt, others);
       if (waiter !== null && others.length === 0) this.queues.notifyWaitingReaders(key);
       return reply;
     }
     const keyTtlMs = this.keys.isFree(key) ? Infinity : this.keys.ttlMs(key);
-    return ['taken', Math.min(areReaders ? writerAliveMs : Infinity, keyTtlMs), position, ...describeHolders(others)];
+    const remainingMs = areReaders && writerAliveMs > 0 ? Math.min(writerAliveMs, keyTtlMs) : keyTtlMs;
+    return ['taken', remainingMs, position, ...describeHolders(others)];
   }
 
   /** Enqueues a reader if the holders or an earlier writer stop it. `writerAliveMs` is 0 without such a writer. */
@@ -202,23 +216,24 @@ export class MemoryAcquirer {
       const permit = ((requested + distance - 1) % permitCount) + 1;
       const [occupant] = this.keys.holdersOf(permitKey(lockNameOf(key), permit));
       if (occupant === undefined) return { free: permit };
-      occupants.push(occupant);
+      if (distance < MAX_EXAMINED_PERMITS) occupants.push(occupant);
     }
     const holders = occupants.filter((occupant) => !isReservation(occupant));
     const counts = holders.map(({ token }) => kindOf(token).permitCount ?? permitCount);
-    const fingerprint = holders.map(({ token }) => token.slice(0, PERMIT_FINGERPRINT_LENGTH)).join('');
+    const parts = holders.map(({ token }) => token.slice(0, PERMIT_FINGERPRINT_LENGTH));
+    const fingerprint = holders.length < occupants.length ? RESERVED_PREFIX : parts.join('');
     return {
       free: null,
       remainingMs: holders.length === 0 ? -1 : Math.min(...holders.map((holder) => this.keys.remainingMs(holder))),
       otherCount: counts.find((count) => count !== permitCount) ?? permitCount,
-      fingerprint: holders.length < occupants.length ? RESERVED_PREFIX : fingerprint,
+      fingerprint: permitCount > MAX_PERMITS_WITHOUT_HINTS ? null : fingerprint,
     };
   }
 }
 
 function parseAttempt(args: readonly string[]): Attempt {
-  const [token = '', ttlMs, fencingToken = '', waiterId = '', waitedMs, queueTtlMs, ...extra] = args;
-  const waiter = waiterId === '' ? null : { waiterId, waitedMs: Number(waitedMs), queueTtlMs: Number(queueTtlMs) };
+  const [token = '', ttlMs, fencingToken = '', waiterId = '', startedMs, queueTtlMs, ...extra] = args;
+  const waiter = waiterId === '' ? null : { waiterId, startedMs: Number(startedMs), queueTtlMs: Number(queueTtlMs) };
   return { token, ttlMs: Number(ttlMs), fencingToken, waiter, extra };
 }
 

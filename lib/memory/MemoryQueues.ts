@@ -4,7 +4,10 @@
  */
 import {
   INSTANCE_ID_LENGTH,
+  LONG_QUEUE_LENGTH,
   MAX_EARLIER_WAITERS,
+  MAX_READERS,
+  MAX_SKIPPED_WAITERS,
   PERMIT_WAITER,
   READER_WAITER,
   RESERVED_PREFIX,
@@ -13,13 +16,14 @@ import { lockNameOf } from '../protocol/lockKinds';
 import { channelName } from '../protocol/waitQueue';
 import type { MemoryKeys } from './MemoryKeys';
 
-/** The longest pause of this process that cannot reorder waiters. See {@link refreshedStartMs}. */
-const MAX_PAUSE_MS = 250;
+/** How far a reader looks for an earlier writer. The script reads batches of 4, 8, 16 and so on up to `MAX_READERS`. */
+const MAX_WAITERS_SEARCHED_FOR_WRITER = 1_020;
 
 /** A waiter as the arguments of a script describe it. */
 export interface WaitingCaller {
   readonly waiterId: string;
-  readonly waitedMs: number;
+  /** When the wait began, on the monotonic clock. */
+  readonly startedMs: number;
   readonly queueTtlMs: number;
 }
 
@@ -27,8 +31,6 @@ export interface WaitingCaller {
 interface QueuedWaiter {
   readonly waiterId: string;
   readonly startedMs: number;
-  /** How long it had waited at its latest attempt. */
-  readonly waitedMs: number;
   readonly heartbeatExpiryMs: number;
 }
 
@@ -52,15 +54,17 @@ export class MemoryQueues {
   }
 
   /** Adds a waiter or refreshes its entry. Returns the number of waiters ahead of it, or -1 if it must poll. */
-  enqueue(key: string, { waiterId, waitedMs, queueTtlMs }: WaitingCaller): number {
+  enqueue(key: string, { waiterId, startedMs, queueTtlMs }: WaitingCaller): number {
     const lockName = lockNameOf(key);
-    const nowMs = performance.now();
     const queue = this.#queues.get(lockName) ?? new Map<string, QueuedWaiter>();
-    const startedMs = refreshedStartMs(queue.get(waiterId), waitedMs);
-    queue.set(waiterId, { waiterId, startedMs, waitedMs, heartbeatExpiryMs: nowMs + queueTtlMs });
+    queue.set(waiterId, { waiterId, startedMs, heartbeatExpiryMs: performance.now() + queueTtlMs });
     this.#queues.set(lockName, queue);
-    if (!this.#isSubscribed(waiterId)) return -1;
-    return this.waitersOf(lockName).findIndex((waiter) => waiter.waiterId === waiterId);
+
+    const waiterIds = this.waitersOf(lockName).map((waiter) => waiter.waiterId);
+    const position = waiterIds.indexOf(waiterId);
+    const predecessor = waiterIds[position - 1] ?? '';
+    if (position >= LONG_QUEUE_LENGTH && !this.#isSubscribed(predecessor)) queue.delete(predecessor);
+    return this.#isSubscribed(waiterId) ? position : -1;
   }
 
   dequeue(key: string, waiterId: string): void {
@@ -77,7 +81,7 @@ export class MemoryQueues {
 
   /** Reserves a free key for the first waiter that is still subscribed, and notifies it. */
   reserveForNextWaiter(key: string): void {
-    for (const { waiterId } of this.waitersOf(lockNameOf(key))) {
+    for (const { waiterId } of this.waitersOf(lockNameOf(key)).slice(0, MAX_SKIPPED_WAITERS)) {
       this.dequeue(key, waiterId);
       if (!this.#isSubscribed(waiterId)) continue;
       this.notify(waiterId, key);
@@ -91,7 +95,7 @@ export class MemoryQueues {
     const nowMs = performance.now();
     const head = this.waitersOf(lockNameOf(key)).slice(0, MAX_EARLIER_WAITERS);
     for (const [position, { waiterId, startedMs, heartbeatExpiryMs }] of head.entries()) {
-      if (waiterId === caller.waiterId || startedMs > startOfWait(caller.waitedMs)) return false;
+      if (waiterId === caller.waiterId || startedMs > caller.startedMs) return false;
       if (isPermitWaiter(waiterId) !== isPermit) return false;
       if (!this.#isSubscribed(waiterId) || heartbeatExpiryMs <= nowMs) continue;
       for (const unresponsive of head.slice(0, position)) this.dequeue(key, unresponsive.waiterId);
@@ -103,9 +107,10 @@ export class MemoryQueues {
 
   /** For how many more ms the first live writer ahead of a reader counts as alive, or 0 if there is none. */
   earlierWriterAliveMs(key: string, readerId: string | undefined): number {
-    for (const { waiterId, heartbeatExpiryMs } of this.waitersOf(lockNameOf(key))) {
+    const head = this.waitersOf(lockNameOf(key)).slice(0, MAX_WAITERS_SEARCHED_FOR_WRITER);
+    for (const { waiterId, heartbeatExpiryMs } of head) {
       if (waiterId === readerId) return 0;
-      const aliveMs = isWriterWaiter(waiterId) ? heartbeatExpiryMs - performance.now() : 0;
+      const aliveMs = isWriterWaiter(waiterId) ? Math.ceil(heartbeatExpiryMs - performance.now()) : 0;
       if (aliveMs > 0) return aliveMs;
     }
     return 0;
@@ -113,7 +118,7 @@ export class MemoryQueues {
 
   /** Notifies the readers ahead of the first writer that they can share the key now. */
   notifyWaitingReaders(key: string): void {
-    for (const { waiterId } of this.waitersOf(lockNameOf(key))) {
+    for (const { waiterId } of this.waitersOf(lockNameOf(key)).slice(0, MAX_READERS + 1)) {
       if (isWriterWaiter(waiterId)) return;
       if (isReaderWaiter(waiterId)) this.notify(waiterId, key);
     }
@@ -128,25 +133,6 @@ export class MemoryQueues {
   #isSubscribed(waiterId: string): boolean {
     return this.subscribers.has(channelOf(waiterId));
   }
-}
-
-/**
- * The start of a wait, given the entry that the waiter already has.
- *
- * A pause of this process, such as a garbage collection, makes a retry seem to have started waiting that much later. In a
- * test with fake timers, waiters arrive microseconds apart, so that would reorder them. A retry therefore keeps its
- * earlier start. Another call of the same instance that takes the entry over does not: it has waited no longer than its
- * predecessor, or started much later.
- */
-function refreshedStartMs(entry: QueuedWaiter | undefined, waitedMs: number): number {
-  const estimateMs = startOfWait(waitedMs);
-  const isRetry = entry !== undefined && waitedMs > entry.waitedMs && estimateMs - entry.startedMs < MAX_PAUSE_MS;
-  return isRetry ? Math.min(entry.startedMs, estimateMs) : estimateMs;
-}
-
-/** Rounded to microseconds, like `waitedMs` itself, so that floating-point errors cannot reorder waiters. */
-function startOfWait(waitedMs: number): number {
-  return Math.round((performance.now() - waitedMs) * 1000) / 1000;
 }
 
 function channelOf(waiterId: string): string {

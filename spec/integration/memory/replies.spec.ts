@@ -52,6 +52,8 @@ const SCRIPTS: ReadonlyMap<string, Script> = new Map([
 const FENCING_TOKEN_INDEX: Readonly<Record<string, number>> = { acquire: 2, 'write fencing token': 1 };
 const WAITED_MS_INDEX: Readonly<Record<string, number>> = { acquire: 4, release: 2 };
 
+const familyOf = (name: string): string => (name.startsWith('acquire') ? 'acquire' : name);
+
 interface Call {
   readonly name: string;
   readonly keys: readonly string[];
@@ -71,7 +73,7 @@ const sequences = fc
 function toCalls(operation: Operation): readonly Call[] {
   if (operation.kind !== 'script' || !SCRIPTS.has(operation.name)) return [];
   const { name, keys } = operation;
-  const family = name.startsWith('acquire') ? 'acquire' : name;
+  const family = familyOf(name);
   const args = operation.args.slice(0, name === 'leave queues' ? undefined : -1).map((arg, index) => {
     if (arg === '') return arg;
     if (index === FENCING_TOKEN_INDEX[family]) return Math.min(Number(arg), 700);
@@ -89,6 +91,13 @@ function isPossible(name: string, keys: readonly string[], args: readonly Word[]
 }
 
 const isToken = (text: string): boolean => parseOwner(text.slice(SECRET_LENGTH)) !== null;
+
+/** A `memory://` server is told when a wait began, where a real one is told how long it has lasted. */
+function withStartOfWait(name: string, args: readonly Word[]): readonly Word[] {
+  return args.map((arg, index) =>
+    index === WAITED_MS_INDEX[familyOf(name)] && arg !== '' ? performance.now() - Number(arg) : arg,
+  );
+}
 
 /** Removes what may differ between two correct replies: elapsed waiting times, and the order of scanned keys. */
 function comparable(name: string, reply: unknown): unknown {
@@ -137,7 +146,7 @@ describe('The memory:// server', function () {
       for (const { name, keys, args } of calls) {
         const called = SCRIPTS.get(name) as Script;
         const expected = await real.call('EVAL', withLongReservation(called).source, keys.length, ...keys, ...args);
-        const reply = memory.run(called.sha, keys, args.slice(0, -1));
+        const reply = memory.run(called.sha, keys, withStartOfWait(name, args.slice(0, -1)));
         expectSame(comparable(name, expected), comparable(name, reply), JSON.stringify([name, keys, args]));
       }
     };

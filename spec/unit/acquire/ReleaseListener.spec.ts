@@ -50,7 +50,11 @@ describe('ReleaseListener', () => {
     masterState = 'ready',
   ): ReleaseListener {
     subscriptions = subscribed.map((isSubscribed) => new FakeSubscription(isSubscribed));
-    const masters = subscriptions.map((subscription) => ({ subscription, state: { kind: masterState }, endpoint: { target: { kind: 'tcp' } } }));
+    const masters = subscriptions.map((subscription) => ({
+      subscription,
+      state: { kind: masterState },
+      endpoint: { target: { kind: 'tcp' } },
+    }));
     const masterSet = { masters, quorum: 2, rounds: { leaveWaitQueues }, owner: 'us' } as unknown as MasterSet;
     const options = { notify: true, retryTimeoutMs: 100, retryJitterMs: 50, keyPrefix: 'app:', ...overrides };
     return new ReleaseListener(masterSet, options as LockOptions, queues);

@@ -29,7 +29,13 @@ export function stubSession(
   const { options } = parseConfig({});
   const localQueues = new LocalQueues();
   const masterSet = {
-    masters: [{ endpoint: { target: { kind: 'tcp' } }, state: { kind: 'ready' }, subscription: { isSubscribed: false, subscribe: () => {} } }],
+    masters: [
+      {
+        endpoint: { target: { kind: 'tcp' } },
+        state: { kind: 'ready' },
+        subscription: { isSubscribed: false, subscribe: () => {} },
+      },
+    ],
     quorum: 1,
     outage,
     rounds: { acquire: runRound, leaveWaitQueues: () => {} },

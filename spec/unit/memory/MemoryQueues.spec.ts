@@ -1,37 +1,50 @@
 import { expect } from 'chai';
 import { type SinonFakeTimers, useFakeTimers } from 'sinon';
-import { MemoryKeys } from '../../../lib/memory/MemoryKeys';
-import { MemoryQueues } from '../../../lib/memory/MemoryQueues';
+import { MemoryServer } from '../../../lib/memory/MemoryServer';
+import { encodeAcquire } from '../../../lib/protocol/acquire';
+import { ACQUIRE_MUTEX } from '../../../lib/protocol/lockKinds';
+import { tokenFactory } from '../../../lib/protocol/token';
+
+const newToken = tokenFactory('spec');
 
 describe('A wait queue on memory://', () => {
   let clock: SinonFakeTimers;
-  let queues: MemoryQueues;
-  const enqueue = (waiterId: string, waitedMs: number): number =>
-    queues.enqueue('key', { waiterId, waitedMs, queueTtlMs: 5000 });
-  const order = (): readonly string[] => queues.waitersOf('key').map(({ waiterId }) => waiterId);
+  let server: MemoryServer;
+  const order = (): readonly string[] => server.queues.waitersOf('key').map(({ waiterId }) => waiterId);
+
+  /** @param pauseMs how long the process pauses after it has encoded the attempt */
+  function attempt(waiterId: string, startedMs: number, pauseMs = 0): void {
+    const queueEntry = { waiterId, startedMs, sharesClock: true, queueTtlMs: 5000, reserveMs: 0, slowHolderId: '' };
+    const args = encodeAcquire({ keys: ['key'], token: newToken(), ttlMs: 60_000, fencingToken: null, queueEntry });
+    clock.tick(pauseMs);
+    server.run(ACQUIRE_MUTEX.sha, ['key'], args);
+  }
 
   beforeEach(() => {
     clock = useFakeTimers({ toFake: ['performance'] });
-    queues = new MemoryQueues(new MemoryKeys(), 100);
-    enqueue('first', 0);
+    server = new MemoryServer();
+    attempt('holder', 0);
+    attempt('first', 0);
     clock.tick(1);
-    enqueue('second', 0);
+    attempt('second', 1);
   });
   afterEach(() => clock.restore());
 
-  it('keeps the position of a waiter whose retry is delayed by a pause of the process', () => {
-    clock.tick(20);
-    enqueue('first', 1);
-    expect(order()).to.deep.equal(['first', 'second']);
-  });
+  for (const pauseMs of [20, 1000]) {
+    it(`keeps the position of a waiter whose retry is delayed by a pause of ${pauseMs} ms`, () => {
+      attempt('first', 0, pauseMs);
+      expect(order()).to.deep.equal(['first', 'second']);
+    });
+  }
 
   for (const [laterMs, waitedMs] of [
     [20, 0],
+    [20, 10],
     [1000, 20],
   ] as const) {
     it(`moves an entry back when another call that has waited ${waitedMs} ms takes it over after ${laterMs} ms`, () => {
       clock.tick(laterMs);
-      enqueue('first', waitedMs);
+      attempt('first', performance.now() - waitedMs);
       expect(order()).to.deep.equal(['second', 'first']);
     });
   }
