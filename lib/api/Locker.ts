@@ -2,7 +2,9 @@
 import type { AcquireRequest } from '../acquire/AcquireRequest';
 import { isPresent } from '../contract/argumentChecks';
 import type { CancelSignal } from '../contract/CancelSignal';
+import type { ContextLike } from '../contract/Context';
 import type { Lease } from '../lease/Lease';
+import { traceWait } from '../observe/telemetry';
 import { RUN_MARKER_SUFFIX } from '../protocol/constants';
 import { EXCLUSIVE, type LockKind } from '../protocol/lockKinds';
 import { runInAsyncContext, enableAsyncContext } from '../reentrancy/asyncContext';
@@ -66,6 +68,11 @@ export class Locker<Held extends Lease = Lease> {
   get stopSignals(): CancelSignal[] {
     const { signal } = this.#defaults;
     return isPresent(signal) ? [signal, this.closing] : [this.closing];
+  }
+
+  /** @internal The trace id or context that this object was created with. */
+  get context(): ContextLike {
+    return this.#defaults.context ?? null;
   }
 
   /** @internal Whether this lock has one holder at a time. */
@@ -174,8 +181,13 @@ export class Locker<Held extends Lease = Lease> {
   #withRequest<T>(options: LockerOptions, step: AcquireStep<T>): T | Promise<T> {
     const lifecycle = this.#lock[LIFECYCLE];
     const run = (request: AcquireRequest): T | Promise<T> => step(lifecycle, this.#target.reentryPolicy, request);
-    const session = lifecycle.openOrDrainingSession;
-    return session === null ? this.#requestAfterOpening(options).then(run) : run(this.#buildRequest(session, options));
+    const { keys, kind, ignoresRetries } = this.#target;
+    return traceWait({ keys, kind, expectsTimeout: ignoresRetries }, () => {
+      const session = lifecycle.openOrDrainingSession;
+      return session === null
+        ? this.#requestAfterOpening(options).then(run)
+        : run(this.#buildRequest(session, options));
+    });
   }
 
   async #requestAfterOpening(options: LockerOptions): Promise<AcquireRequest> {

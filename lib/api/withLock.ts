@@ -10,6 +10,7 @@ import type { Lease } from '../lease/Lease';
 import { notifyLeaseEnd } from '../lease/leaseSignal';
 import { REVOKED } from '../lease/lossReasons';
 import { EXCLUSIVE } from '../protocol/lockKinds';
+import { runHolding } from '../observe/telemetry';
 import { currentHolderChain } from '../reentrancy/asyncContext';
 import { registerSection, unregisterSection } from '../reentrancy/criticalSections';
 import { findConflictingSections, resolveSelfWait, type ReentryPolicy } from '../reentrancy/deadlockDetector';
@@ -111,7 +112,7 @@ export function runWithLease<T, Held extends Lease>(
     let result: T | undefined;
     let failure: { readonly error: unknown } | null = null;
     try {
-      result = await runSerialized(context, lease, options, () => callback(lease));
+      result = await runSerialized(context, lease, options, () => runHolding(lease, () => callback(lease)));
     } catch (error) {
       failure = { error };
     }

@@ -40,20 +40,18 @@ export async function acquireForJob(
   let timeoutMs = request.timeoutMs;
   for (;;) {
     // With --retry, the other hosts stay until the job is done or its period is over, in case they have to take over.
-    const minTimeoutMs = request.isRetried ? (marker?.remainingMs() ?? 0) : 0;
+    const minTimeoutMs = request.isRetried ? (marker?.remainingWaitMs() ?? 0) : 0;
     const lease = await acquireLock(lock, request, Math.max(timeoutMs, minTimeoutMs), signal);
-    if (marker === null || (await claimOrRelease(marker, lease, request))) return lease;
+    if (marker === null || (await claimOrRelease(marker, lease))) return lease;
     // The lock is free during this wait. Holding it would shut out other commands for the rest of the period.
     await waitForNextPeriod(lock, request, deadlineMs, signal);
-    marker.restartPeriod();
+    marker.restartWait();
     timeoutMs = Math.max(0, Math.ceil(deadlineMs - performance.now()));
   }
 }
 
 /** Claims the run for this host. Releases the lock if the job has already run, or if the claim fails. */
-async function claimOrRelease(marker: RunMarker, lease: Lease, { isRetried }: RunRequest): Promise<boolean> {
-  // A job that takes over from a failed run belongs to the period in which it was started. Any other starts its own.
-  if (!isRetried) marker.restartPeriod();
+async function claimOrRelease(marker: RunMarker, lease: Lease): Promise<boolean> {
   let isClaimed = false;
   try {
     isClaimed = await marker.claim(lease);

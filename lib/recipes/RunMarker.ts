@@ -3,8 +3,12 @@
  * `oncePer` and `redlock run --once-per` share it. Only the marker lasts for the period. The job's own lock is released
  * when the job ends, because other code may need it.
  */
+import { ConnectionException } from 'pip-services4-commons-node';
 import type { Locker } from '../api/Locker';
 import { MIN_TTL_MS } from '../contract/argumentChecks';
+import { traceIdOf } from '../contract/Context';
+import { ErrorCode } from '../contract/ErrorCode';
+import { quoteKeys } from '../contract/errors';
 import type { Lease } from '../lease/Lease';
 import { sleep } from '../time/sleep';
 import { Stopwatch, systemClock } from '../time/Stopwatch';
@@ -19,6 +23,9 @@ export const MAX_OUTAGE_MS = 30_000;
 /** The delay before the next attempt during such an outage. */
 export const OUTAGE_RETRY_MS = 1_000;
 
+/** A job may always start this long after its call. With a very short period, connecting would otherwise make it too late. */
+const TOLERATED_DELAY_MS = 1_000;
+
 /** How much longer a job that started `elapsedMs` ago counts as run. Zero if its period is over. */
 export function remainingPeriodMs(periodMs: number, elapsedMs: number): number {
   const earlyMs = Math.min(MAX_EARLY_MS, periodMs * EARLY_FRACTION);
@@ -32,6 +39,13 @@ export function remainingPeriodMs(periodMs: number, elapsedMs: number): number {
  * - Without `retry`, the marker is written before the job starts, so the job runs at most once whatever happens to its host.
  * - With `retry`, the job's lock means "running" and the marker means "done", so the marker is written only after success.
  *   A forced release of the lock then lets the next host run a job that hangs.
+ *
+ * Two rules keep a delay from repeating the job. Both prefer a skipped run to a repeated one:
+ *
+ * - The marker counts from the start of the run. If it counted from the call, a host that had waited for most of the period
+ *   would write a marker that expires before the next host looks at it.
+ * - A host does not start the job once a period has passed since its call. Another host may have run the job meanwhile, and
+ *   that marker would have expired.
  */
 export class RunMarker {
   readonly #marker: Locker;
@@ -40,27 +54,32 @@ export class RunMarker {
    * The marker expires by the masters' clocks. The monotonic clock alone would fall behind them if the host is suspended,
    * or under fake timers that advance only `Date`, and the marker would then last into the next period.
    */
-  #sinceStart = new Stopwatch(systemClock);
+  #sinceRun = new Stopwatch(systemClock);
+  #sinceCall = new Stopwatch(systemClock);
   /** The marker's lease, while this host could still take the marker back. */
   #held: Lease | null = null;
+  /** The round that makes the marker final. */
+  #kept: Promise<unknown> | null = null;
 
+  /** @param timeoutMs how long the user has chosen to wait. The job may start that late even if its period is shorter */
   constructor(
     job: Locker,
     private readonly periodMs: number,
     private readonly isRetried: boolean,
+    private readonly timeoutMs = 0,
   ) {
     this.#marker = job.runMarker();
     this.#isJobExclusive = job.isExclusive;
   }
 
-  /** How much of the period is left. It starts with the creation of this object. */
-  remainingMs(): number {
-    return remainingPeriodMs(this.periodMs, this.#sinceStart.elapsedMs());
+  /** How much longer this host may wait for a quorum or for its turn. The wait starts with the creation of this object. */
+  remainingWaitMs(): number {
+    return remainingPeriodMs(this.periodMs, this.#sinceCall.elapsedMs());
   }
 
-  /** Counts the period from now, for a host that has waited for its turn. */
-  restartPeriod(): void {
-    this.#sinceStart = new Stopwatch(systemClock);
+  /** Treats this moment as the call, for a host that has waited for the next period. */
+  restartWait(): void {
+    this.#sinceCall = new Stopwatch(systemClock);
   }
 
   /**
@@ -69,13 +88,21 @@ export class RunMarker {
    *
    * @param lease the job's lock
    * @returns false if the job has already run in this period
+   * @throws NO_QUORUM, also if the masters have replied too late for the answer to be trusted
    */
   async claim(lease: Lease): Promise<boolean> {
+    this.#sinceRun = new Stopwatch(systemClock);
     // With `retry`, a marker that this host leaves behind in a crash must expire before the job's lock does. Otherwise the
     // next holder of that lock would conclude that the job is done.
     const ttl = Math.max(MIN_TTL_MS, this.isRetried ? Math.ceil(lease.remaining() / 2) : this.remainingMs());
     this.#held = await this.#marker.tryAcquire({ ttl, autoRenew: this.isRetried, within: lease });
     if (this.#held === null) return false;
+    if (this.isTooLate()) {
+      await this.release();
+      throw this.#tooLateError(lease);
+    }
+    // The round may have been slow, and the period counts from the start of the job.
+    this.#sinceRun = new Stopwatch(systemClock);
     if (!this.isRetried) return true;
     // A read lock or a permit admits other hosts, so it cannot mean "running". Such a job keeps the marker while it runs,
     // and gives it up if it loses its lock.
@@ -86,7 +113,7 @@ export class RunMarker {
 
   /** Records that the job has started. Without `retry` this is final: neither `release` nor `close` removes the marker. */
   recordStart(): void {
-    if (!this.isRetried && this.#held?.isValid() === true) this.#held.handOver();
+    if (!this.isRetried) this.#keep();
   }
 
   /**
@@ -102,9 +129,9 @@ export class RunMarker {
       if (lease.error !== null || performance.now() > deadlineMs) return false;
       try {
         if (this.#held?.isValid() === true) await this.#held.extend(ttl);
+        // The result is null if another host has written the marker meanwhile.
         else this.#held = await this.#marker.tryAcquire({ ttl, within: lease });
-        // Null means that another host has written the marker meanwhile.
-        this.#held?.handOver();
+        this.#keep();
         break;
       } catch {
         await sleep(OUTAGE_RETRY_MS);
@@ -115,6 +142,37 @@ export class RunMarker {
 
   /** Removes the marker unless it is final, so that another host can run the job. */
   async release(): Promise<void> {
-    await this.#held?.release();
+    await (this.#held?.release() ?? this.#kept);
+  }
+
+  /** How much longer the marker of this run has to last. */
+  private remainingMs(): number {
+    return remainingPeriodMs(this.periodMs, this.#sinceRun.elapsedMs());
+  }
+
+  private isTooLate(): boolean {
+    return this.remainingWaitMs() === 0 && this.#sinceCall.elapsedMs() > Math.max(this.timeoutMs, TOLERATED_DELAY_MS);
+  }
+
+  /**
+   * Leaves the marker on the masters for the rest of the period. A hand-over would not do, because it removes the lock from
+   * the masters whose vote is still on its way. The marker would be left on a bare quorum, and one failure would lose it.
+   */
+  #keep(): void {
+    const held = this.#held;
+    this.#held = null;
+    if (held?.isValid() !== true) return;
+    // A quorum has the marker already, so it does not matter if this round fails.
+    this.#kept = held.release({ keepFor: Math.max(MIN_TTL_MS, this.remainingMs()) }).catch(() => {});
+  }
+
+  #tooLateError({ keys }: Lease): Error {
+    const message =
+      `The job ${quoteKeys(keys)} was skipped, because the masters replied only after its period of ${this.periodMs} ms. ` +
+      'Another host may have run it in the meantime';
+    return new ConnectionException(traceIdOf(this.#marker.context), ErrorCode.NO_QUORUM, message).withDetails(
+      'key',
+      keys.join(),
+    );
   }
 }

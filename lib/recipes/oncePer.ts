@@ -33,8 +33,9 @@ export interface JobOptions {
  * await oncePer(lock.mutex('nightly-report'), 60_000, () => report());
  * ```
  *
- * @param ms the period in ms, no longer than the interval of the job's timer. To allow for early timers, the job can run
- *   again after 90% of the period, or 10 s before its end if that is later
+ * @param ms the period in ms, which counts from the start of the job. Choose about half the interval of the job's timer, so
+ *   that a run that starts late does not suppress the next one. To allow for early timers, the job can run again after 90% of
+ *   the period, or 10 s before its end if that is later
  * @param work receives the lease, whose `signal` fires if the lock is lost
  * @returns the job's result, or null if another host is running the job or has run it in this period
  * @throws the job's error, or the reason of the lock's `signal`
@@ -80,18 +81,20 @@ export async function oncePer<T, Held extends Lease>(
   let lastQuorumMs = performance.now();
   for (;;) {
     try {
-      const timeout = isRetried ? Math.min(WAIT_STEP_MS, marker.remainingMs()) : 0;
+      const timeout = isRetried ? Math.min(WAIT_STEP_MS, marker.remainingWaitMs()) : 0;
       return await patientMutex.withLock(runUnlessDone, { timeout });
     } catch (error) {
       // Once the job has started, these codes come from the job's own calls.
       if (hasStarted || !isLockError(error, 'LOCK_TIMEOUT', 'NO_QUORUM')) throw error;
-      const isPeriodOver = marker.remainingMs() === 0;
       if (isLockError(error, 'LOCK_TIMEOUT')) {
-        if (!isRetried || isPeriodOver) return null;
+        if (!isRetried || marker.remainingWaitMs() === 0) return null;
         lastQuorumMs = performance.now();
       } else {
-        if (isPeriodOver || performance.now() - lastQuorumMs > MAX_OUTAGE_MS) throw error;
-        await new WakeableTimer().sleep(performance.now() + OUTAGE_RETRY_MS, AbortSignal.any(mutex.stopSignals));
+        if (performance.now() - lastQuorumMs > MAX_OUTAGE_MS) throw error;
+        const delayMs = Math.min(OUTAGE_RETRY_MS, marker.remainingWaitMs());
+        await new WakeableTimer().sleep(performance.now() + delayMs, AbortSignal.any(mutex.stopSignals));
+        // An attempt after the period could not run the job, and its lock might make a host skip the next run.
+        if (marker.remainingWaitMs() === 0) throw error;
       }
     }
   }
