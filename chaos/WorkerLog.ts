@@ -43,7 +43,7 @@ export type LogEvent =
   | { readonly kind: 'left'; readonly key: string; readonly atMs: number };
 
 /** Writes each event synchronously, so that a killed process loses none. */
-export class WorkerLog {
+export class WorkerLog<Event = LogEvent> {
   readonly #file: number;
 
   /** @param path the file to append to */
@@ -51,13 +51,13 @@ export class WorkerLog {
     this.#file = openSync(path, 'a');
   }
 
-  write(event: LogEvent): void {
+  write(event: Event): void {
     writeSync(this.#file, `${JSON.stringify(event)}\n`);
   }
 }
 
 /** Reads a worker's events, ignoring an incomplete last line. */
-export function readLog(path: string): readonly LogEvent[] {
+export function readLog<Event = LogEvent>(path: string): readonly Event[] {
   const lines = readFileSync(path, 'utf8').split('\n').slice(0, -1);
-  return lines.map((line) => JSON.parse(line) as LogEvent);
+  return lines.map((line) => JSON.parse(line) as Event);
 }

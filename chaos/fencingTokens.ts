@@ -2,9 +2,15 @@
 import { heldIntervals, type HeldInterval } from './overlaps';
 import type { LogEvent } from './WorkerLog';
 
+/** A later holder's token is not higher than an earlier holder's. */
+export interface NotHigher {
+  readonly kind: 'not-higher';
+  readonly interval: FencedInterval;
+  readonly previous: FencedInterval;
+}
+
 export type TokenViolation =
-  /** A later holder's token is not higher than an earlier holder's. */
-  | { readonly kind: 'not-higher'; readonly interval: FencedInterval; readonly previous: FencedInterval }
+  | NotHigher
   /** The store rejected a write although its writer still held the key. */
   | { readonly kind: 'rejected'; readonly write: Write; readonly acceptedToken: number };
 
@@ -33,20 +39,26 @@ interface WorkerHistory {
 
 /** Checks that the tokens of each key increase from holder to holder, and replays the writes against a fenced store. */
 export function checkFencingTokens(workers: readonly WorkerHistory[]): TokenFindings {
-  const intervals = workers
-    .flatMap(({ name, events }) => heldIntervals(name, events))
-    .filter((interval): interval is FencedInterval => interval.token !== null)
-    .sort((a, b) => a.fromMs - b.fromMs);
+  const intervals = fencedIntervals(workers.flatMap(({ name, events }) => heldIntervals(name, events)));
   const { rejected, rejectedLateWrites } = replayWrites(workers.flatMap(writesOf), intervals);
   return { violations: [...findNotHigher(intervals), ...rejected], intervals: intervals.length, rejectedLateWrites };
+}
+
+/** The intervals that have a fencing token, in the order of their start. */
+export function fencedIntervals(intervals: readonly HeldInterval[]): readonly FencedInterval[] {
+  return intervals
+    .filter((interval): interval is FencedInterval => interval.token !== null)
+    .sort((a, b) => a.fromMs - b.fromMs);
 }
 
 /**
  * Compares each holder's token with the highest token of the holders that had already finished. Overlapping holders
  * have no order, and are reported as a separate violation.
+ *
+ * @param intervals the result of {@link fencedIntervals}
  */
-function findNotHigher(intervals: readonly FencedInterval[]): readonly TokenViolation[] {
-  const violations: TokenViolation[] = [];
+export function findNotHigher(intervals: readonly FencedInterval[]): readonly NotHigher[] {
+  const violations: NotHigher[] = [];
   const highest = new Map<string, FencedInterval>();
   const current = new Map<string, readonly FencedInterval[]>();
   for (const interval of intervals) {

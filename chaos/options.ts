@@ -68,10 +68,13 @@ export function parseCommand(args: readonly string[]): Command {
     }
     return { kind: 'run', options: { seconds, seed, sizes, isGuarded: !values['no-guard'] } };
   } catch (error) {
-    // Keep only the first sentence. parseArgs appends advice that does not apply here.
-    const [reason = ''] = String((error as Error).message).split(/\.?\n|\. /);
-    return { kind: 'invalid', reason };
+    return { kind: 'invalid', reason: firstSentence(error as Error) };
   }
+}
+
+/** The first sentence of an error's message. `parseArgs` appends advice that does not apply here. */
+export function firstSentence({ message }: Error): string {
+  return message.split(/\.?\n|\. /)[0] ?? '';
 }
 
 function wholeNumber(name: string, value: string, min: number, max: number): number {

@@ -22,18 +22,21 @@ export interface Overlap {
   readonly forMs: number;
 }
 
+/** Finds the overlaps in the workers' logs. */
+export function findOverlaps(
+  workers: readonly { readonly name: string; readonly events: readonly LogEvent[] }[],
+): readonly Overlap[] {
+  return overlapsAmong(workers.flatMap(({ name, events }) => heldIntervals(name, events)));
+}
+
 /**
  * Finds every pair of overlapping intervals of different workers. An interval excludes its end, because another worker
  * may acquire the lock at the instant of its release.
  */
-export function findOverlaps(
-  workers: readonly { readonly name: string; readonly events: readonly LogEvent[] }[],
-): readonly Overlap[] {
-  const intervals = workers.flatMap(({ name, events }) => heldIntervals(name, events));
-  intervals.sort((a, b) => a.fromMs - b.fromMs);
+export function overlapsAmong(intervals: readonly HeldInterval[]): readonly Overlap[] {
   const overlaps: Overlap[] = [];
   const current = new Map<string, readonly HeldInterval[]>();
-  for (const second of intervals) {
+  for (const second of intervals.toSorted((a, b) => a.fromMs - b.fromMs)) {
     const live = (current.get(second.key) ?? []).filter((interval) => interval.toMs > second.fromMs);
     for (const first of live) {
       if (first.worker === second.worker) continue;
