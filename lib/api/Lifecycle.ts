@@ -1,32 +1,114 @@
-/** The state machine behind `open` and `close`, which may be called in any order, at any time and concurrently. */
+/**
+ * How a `RedisLock` opens and closes. `open` and `close` may be called in any order, at any time and concurrently.
+ *
+ * An *attempt* connects to the masters and creates the session (`openSession.ts`). Only one runs at a time, and everybody who
+ * needs the lock open shares it:
+ *
+ * | Who                              | Waits                                                                        |
+ * | -------------------------------- | ---------------------------------------------------------------------------- |
+ * | `open`                           | until the attempt is *overdue*, which it is after `connect_timeout`          |
+ * | a call that opens on first use   | as long, or until its own timeout if that is later, but see `outage_timeout` |
+ * | a probe (`isReady`, `getStatus`) | not at all                                                                   |
+ *
+ * An overdue attempt goes on while a call is waiting for it. Starting again instead would repeat every warning, and would
+ * never get through a start that takes longer than `connect_timeout`, as when Redis loads its data.
+ *
+ * `outage_timeout` limits the calls as it does on an open lock, as soon as the masters are known to be down. The attempt
+ * then goes on without them, so that a later call finds the lock open. Only the call that starts the very first attempt is
+ * exempt until that is overdue, because Redis may be starting together with the application.
+ */
+import type { LockConfig } from '../config/LockConfig';
+import type { CancelSignal } from '../contract/CancelSignal';
 import type { ContextLike } from '../contract/Context';
+import { isLockError } from '../contract/ErrorCode';
 import { closedError, notOpenedError } from '../contract/errors';
+import type { IReferences } from '../contract/References';
+import type { OpenProgress } from '../quorum/MasterSet';
+import { isTransientOpenError } from '../quorum/openErrors';
+import { OutageLimit } from '../quorum/Outage';
+import { runDetached } from '../time/detached';
 import { TimerOrigin } from '../time/fakeTimers';
+import { sleep, withTimeout } from '../time/sleep';
+import { openSession } from './openSession';
 import type { Session } from './Session';
+import { type LockStatus, NOT_OPEN_STATUS } from './status';
 
-interface Opening {
+/** After a failed attempt, probes do not start another for this long, so that a process can log the status and exit. */
+const PROBE_RETRY_DELAY_MS = 1_000;
+
+/** The pause between two attempts for the same calls. Without it, they would spin if a subclass's `open` fails at once. */
+const REOPEN_DELAY_MS = 50;
+
+/**
+ * After a failed attempt, the masters count as still down unless the next one connects within this time. A master that
+ * hangs gives no other sign, and a call should not have to wait for `connect_timeout` to learn that nothing has changed.
+ */
+const RECONNECT_GRACE_MS = 250;
+
+/** What the lifecycle needs from its `Lock`. */
+export interface LifecycleOwner {
+  config(): LockConfig;
+  references(): IReferences | null;
+  /** The public `open`. Calls and probes go through it, because a subclass may override it to do work of its own. */
+  open(context: ContextLike): Promise<void>;
+  warn(message: string): void;
+}
+
+interface Attempt {
   readonly kind: 'opening';
   readonly opened: Promise<Session>;
   readonly cancel: AbortController;
   readonly timers: TimerOrigin;
+  /** Null until the masters are known. */
+  progress: OpenProgress | null;
 }
 
 type State =
   | { readonly kind: 'closed' }
-  | Opening
+  | Attempt
   | { readonly kind: 'open'; readonly session: Session }
   | { readonly kind: 'closing'; readonly closed: Promise<void>; readonly session: Session | null };
 
+/** A call of `open`, or a call that opens the lock on first use. */
+interface Waiter {
+  readonly context: ContextLike;
+  /** When the waiter gives up, on the monotonic clock. It does not do so before the attempt is overdue. */
+  readonly deadlineMs: number;
+  readonly reject: (error: unknown) => void;
+}
+
+interface WaitingCall extends Waiter {
+  readonly outageLimit: OutageLimit;
+  readonly startsFirstAttempt: boolean;
+  readonly resolve: () => void;
+}
+
+/** The opening that calls and probes have asked for. It makes one attempt after another while calls are waiting. */
+interface Demand {
+  readonly calls: Set<WaitingCall>;
+  readonly timers: TimerOrigin;
+}
+
 export class Lifecycle {
   #state: State = { kind: 'closed' };
+  #closing = new AbortController();
+  readonly #openCalls = new Set<Waiter>();
+  #demand: Demand | null = null;
+  /** When the first of the attempts that have found no quorum began, on the monotonic clock. Infinity if there is none. */
+  readonly #outage = { sinceMs: Infinity };
+  /** The masters as the last attempt found them, if it failed or is overdue. */
+  #closedStatus = NOT_OPEN_STATUS;
+  #lastAttemptEndedMs = -Infinity;
+
+  constructor(private readonly owner: LifecycleOwner) {}
+
+  get kind(): State['kind'] {
+    return this.#state.kind;
+  }
 
   /** The session, or null unless the lock is open. */
   get session(): Session | null {
     return this.#state.kind === 'open' ? this.#state.session : null;
-  }
-
-  get kind(): State['kind'] {
-    return this.#state.kind;
   }
 
   /** @throws NOT_OPENED */
@@ -41,47 +123,231 @@ export class Lifecycle {
     return state.kind === 'closing' && state.session?.isDraining === true ? state.session : this.session;
   }
 
+  /** Fires as soon as `close` is called, before any drain. The next `open` replaces it. */
+  get closing(): AbortSignal {
+    return this.#closing.signal;
+  }
+
+  status(): LockStatus {
+    return this.session?.status() ?? this.#closedStatus;
+  }
+
+  /** A new configuration may name other masters, about which the failed attempts say nothing. */
+  forgetOutage(): void {
+    this.#outage.sinceMs = Infinity;
+  }
+
+  // Opening by `open`.
+
   /**
    * Does nothing if the lock is open, and first waits for `close` if it is closing.
    *
-   * @param begin opens a session, and rejects with the signal's reason if that fires
-   * @param closing fires at the next `close`
-   * @throws CLOSED if `close` is called meanwhile
+   * @throws CLOSED if `close` is called meanwhile, and the errors of `openSession`
    */
-  async open(begin: (signal: AbortSignal) => Promise<Session>, closing: AbortSignal): Promise<void> {
-    // An `open` whose timers will never fire might never end, so it is abandoned and started again.
-    if (this.#state.kind === 'opening' && this.#state.timers.isStale) void this.close(null, 0);
+  async open(context: ContextLike): Promise<void> {
+    if (this.closing.aborted) this.#closing = new AbortController();
+    const { closing } = this;
+    // An attempt that runs in the background may be about to end. This caller is entitled to a full `connect_timeout`.
+    const joinsBackground = this.#state.kind === 'opening' && this.#demand?.calls.size === 0;
+    const deadlineMs = this.#minDeadlineMs();
+    const opened = this.#joinAttempt(context, closing).catch((error: unknown) => {
+      if (joinsBackground && !closing.aborted) return this.#joinAttempt(context, closing);
+      throw error;
+    });
+    await new Promise<void>((resolve, reject) => {
+      const waiter = { context, deadlineMs, reject };
+      this.#openCalls.add(waiter);
+      void opened.then(resolve, reject).finally(() => this.#openCalls.delete(waiter));
+    });
+  }
+
+  /** A waiter that joins an overdue attempt gets a `connect_timeout` of its own. Any other shares that of the attempt. */
+  #minDeadlineMs(): number {
+    return this.#overdueAttempt === null ? -Infinity : performance.now() + this.owner.config().options.connectTimeoutMs;
+  }
+
+  get #overdueAttempt(): Attempt | null {
+    return this.#state.kind === 'opening' && this.#state.progress?.isOverdue === true ? this.#state : null;
+  }
+
+  // Opening on demand.
+
+  /**
+   * Opens the lock for a call that needs it. A call after `close` does not open it again, because nobody would close those
+   * connections, and they would keep a process alive that is trying to exit.
+   *
+   * @param timeoutMs how long the call is willing to wait, or null if `options.retries` decides that
+   * @throws NOT_OPENED after `close`, the signal's reason, and the errors of {@link open}
+   */
+  async openForCall(context: ContextLike, signal: CancelSignal | null, timeoutMs: number | null): Promise<Session> {
+    if (this.closing.aborted) throw notOpenedError(context, 'close() was called. Call open() to use it again');
+    signal?.throwIfAborted();
+    const { retries, retryTimeoutMs, outageTimeoutMs, nodeTimeoutMs } = this.owner.config().options;
+    const nowMs = performance.now();
+    const waitMs = timeoutMs ?? (retries === -1 ? Infinity : retries * retryTimeoutMs);
+    const deadlineMs = Math.max(nowMs + waitMs, this.#minDeadlineMs());
+    const outageLimit = new OutageLimit(this.#outage, outageTimeoutMs, nodeTimeoutMs);
+    outageLimit.onAttempt(nowMs, false);
+
+    const running = this.#demand?.timers.isStale === false ? this.#demand : null;
+    const demand = running ?? { calls: new Set<WaitingCall>(), timers: new TimerOrigin() };
+    const startsFirstAttempt = running === null && this.#outage.sinceMs === Infinity;
+    let call!: WaitingCall;
+    const opened = new Promise<void>((resolve, reject) => {
+      call = { context, deadlineMs, outageLimit, startsFirstAttempt, resolve, reject };
+    });
+    demand.calls.add(call);
+    // The calls receive the error. If all of them have left, the attempt has reported it.
+    if (running === null) this.#serve(demand, context).catch(() => {});
+    if (this.#state.kind === 'opening' && outageLimit.isExceeded) this.#state.progress?.reviewNow();
+    try {
+      await withTimeout(opened, Infinity, signal, Error);
+      return this.requireSession(context);
+    } finally {
+      demand.calls.delete(call);
+    }
+  }
+
+  /**
+   * The first call opens the lock, but a service gets no requests until its readiness probe succeeds. So a probe starts
+   * opening the lock too, and a later probe tries again if that fails.
+   */
+  openForProbe(): void {
+    if (this.#demand !== null || this.#state.kind !== 'closed' || this.closing.aborted) return;
+    if (this.owner.config().connections.length === 0) return;
+    if (performance.now() - this.#lastAttemptEndedMs < PROBE_RETRY_DELAY_MS) return;
+    // No caller receives the error, so it is logged. Unavailable masters already have warnings of their own.
+    const report = (error: unknown): void => {
+      if (isLockError(error, 'NO_QUORUM', 'CLOSED')) return;
+      this.owner.warn(`isReady() or getStatus() could not open the lock: ${String(error)}`);
+    };
+    void this.#serve({ calls: new Set(), timers: new TimerOrigin() }, null)
+      .catch(report)
+      .catch(() => {});
+  }
+
+  /** Opens the lock, and lets the calls continue in the order in which they were made. */
+  async #serve(demand: Demand, context: ContextLike): Promise<void> {
+    const { closing } = this;
+    this.#demand = demand;
+    try {
+      // One pass is usually enough. A call needs another if it joined an attempt that was already giving up.
+      for (;;) {
+        try {
+          closing.throwIfAborted();
+          await this.#openThroughOwner(context, closing);
+          return demand.calls.forEach(({ resolve }) => resolve());
+        } catch (error) {
+          const isFinal = !isTransientOpenError(error);
+          for (const call of demand.calls) {
+            if (isFinal || isOutOfTime(call)) dismiss(demand.calls, call, error);
+          }
+          if (demand.calls.size === 0) throw error;
+        }
+        await sleep(REOPEN_DELAY_MS);
+      }
+    } finally {
+      if (this.#demand === demand) this.#demand = null;
+    }
+  }
+
+  /** `open` gives up when the attempt is overdue, whereas the calls stay for its outcome. */
+  async #openThroughOwner(context: ContextLike, closing: AbortSignal): Promise<void> {
+    try {
+      await this.owner.open(context);
+    } catch (error) {
+      const attempt = this.#overdueAttempt;
+      if (attempt === null) throw error;
+      await attempt.opened;
+      closing.throwIfAborted();
+      // A subclass's `open` may have work to do once the lock is open.
+      await this.owner.open(context);
+    }
+  }
+
+  // The attempt.
+
+  /** Waits for the current attempt, or for a new one if there is none. */
+  async #joinAttempt(context: ContextLike, closing: AbortSignal): Promise<void> {
+    // An attempt whose timers will never fire might never end, so it is abandoned and started again.
+    if (this.#state.kind === 'opening' && this.#state.timers.isStale) void this.#endSession(null, 0);
     while (this.#state.kind === 'closing') {
       await this.#state.closed;
       closing.throwIfAborted();
     }
     if (this.#state.kind === 'open') return;
-    const opening = this.#state.kind === 'opening' ? this.#state : this.#begin(begin);
-    this.#state = opening;
+    const attempt = this.#state.kind === 'opening' ? this.#state : this.#startAttempt(context);
+    this.#state = attempt;
     // All callers await the same promise, so they continue in the order in which they called.
-    await opening.opened;
-    opening.cancel.signal.throwIfAborted();
+    await attempt.opened;
+    attempt.cancel.signal.throwIfAborted();
   }
 
-  #begin(begin: (signal: AbortSignal) => Promise<Session>): Opening {
+  #startAttempt(context: ContextLike): Attempt {
     const cancel = new AbortController();
-    const open = async (): Promise<Session> => {
-      let next: State = { kind: 'closed' };
-      try {
-        const session = await begin(cancel.signal);
-        next = { kind: 'open', session };
-        return session;
-      } finally {
-        // A `close` may have changed the state meanwhile.
-        if (this.#state === opening) this.#state = next;
-      }
+    const config = this.owner.config();
+    const startedMs = performance.now();
+    const presumedDownMs = this.#outage.sinceMs === Infinity ? Infinity : startedMs + RECONNECT_GRACE_MS;
+    this.#outage.sinceMs = Math.min(this.#outage.sinceMs, startedMs);
+    let foundStatus = NOT_OPEN_STATUS;
+    const keepStatus = (status: LockStatus): void => void (this.#closedStatus = foundStatus = status);
+    const shouldContinue = (progress: OpenProgress): boolean => {
+      attempt.progress = progress;
+      // After `configure`, the waiting calls start again with the new configuration.
+      if (progress.isOverdue && this.owner.config() !== config) return false;
+      return this.#reviewWaiters(progress, progress.lacksQuorum || performance.now() >= presumedDownMs);
     };
-    const opening: Opening = { kind: 'opening', opened: open(), cancel, timers: new TimerOrigin() };
-    return opening;
+    const request = { context, config, references: this.owner.references(), signal: cancel.signal };
+    // The connections outlive the request that opens them.
+    const opened = runDetached(openSession, { ...request, onNoQuorum: keepStatus, shouldContinue });
+    const end = (next: State, isOutage: boolean): void => {
+      // A `close` may have changed the state meanwhile.
+      if (this.#state === attempt) this.#state = next;
+      if (!isOutage) this.forgetOutage();
+      this.#closedStatus = next.kind === 'open' ? NOT_OPEN_STATUS : foundStatus;
+      this.#lastAttemptEndedMs = performance.now();
+    };
+    opened.then(
+      (session) => end({ kind: 'open', session }, false),
+      (error: unknown) => end({ kind: 'closed' }, isTransientOpenError(error)),
+    );
+    const attempt: Attempt = { kind: 'opening', opened, cancel, timers: new TimerOrigin(), progress: null };
+    return attempt;
   }
 
-  /** May be called more than once, and before any `open`. It cancels an `open` that is in progress. */
+  /**
+   * Fails the waiters whose time is up, and returns whether the attempt is to continue. If it is not, the waiters get its
+   * error instead, after it has closed its connections.
+   *
+   * @param areMastersDown whether there is evidence of an outage, as opposed to a connection that is just being made
+   */
+  #reviewWaiters({ isOverdue, errorFor }: OpenProgress, areMastersDown: boolean): boolean {
+    const calls = this.#demand?.calls ?? new Set<WaitingCall>();
+    const isDue = (call: WaitingCall): boolean =>
+      isOverdue ? isOutOfTime(call) : areMastersDown && !call.startsFirstAttempt && call.outageLimit.isExceeded;
+    const dueCalls = [...calls].filter(isDue);
+    if (isOverdue && dueCalls.length === calls.size) return false;
+    for (const call of dueCalls) dismiss(calls, call, errorFor(call.context));
+    for (const waiter of this.#openCalls) {
+      if (isOverdue && performance.now() >= waiter.deadlineMs)
+        dismiss(this.#openCalls, waiter, errorFor(waiter.context));
+    }
+    return true;
+  }
+
+  // Closing.
+
+  /** May be called more than once, and before any `open`. It cancels an attempt that is in progress. */
   async close(context: ContextLike, drainMs: number): Promise<void> {
+    this.#closing.abort(closedError(context));
+    // Its calls are about to get CLOSED. A call that follows the next `open` must not join them.
+    this.#demand = null;
+    this.forgetOutage();
+    await this.#endSession(context, drainMs);
+    this.#closedStatus = NOT_OPEN_STATUS;
+  }
+
+  async #endSession(context: ContextLike, drainMs: number): Promise<void> {
     const state = this.#state;
     if (state.kind === 'closed') return;
     if (state.kind === 'closing') return state.closed;
@@ -96,4 +362,13 @@ export class Lifecycle {
     this.#state = { kind: 'closing', closed: ended, session };
     return ended;
   }
+}
+
+function isOutOfTime({ deadlineMs, outageLimit }: WaitingCall): boolean {
+  return performance.now() >= deadlineMs || outageLimit.isExceeded;
+}
+
+function dismiss<W extends Waiter>(waiters: Set<W>, waiter: W, error: unknown): void {
+  waiters.delete(waiter);
+  waiter.reject(error);
 }

@@ -5,24 +5,16 @@ import type { RedisLockConfigSource, RedisLockOptions, RetrySettings } from '../
 import type { CancelSignal } from '../contract/CancelSignal';
 import type { IConfigurable, IOpenable, IReferenceable } from '../contract/component';
 import type { ContextLike } from '../contract/Context';
-import { isLockError } from '../contract/ErrorCode';
-import { closedError, notOpenedError } from '../contract/errors';
 import type { IReferences } from '../contract/References';
-import { isPermanent, MasterError } from '../master/errors';
 import { Observer } from '../observe/Observer';
-import type { ShouldContinue } from '../quorum/MasterSet';
-import { runDetached } from '../time/detached';
-import { sleep, withTimeout } from '../time/sleep';
 import { forceRelease, inspectKey, listLocks, type LockHolder, type LockInfo } from './inspection';
 import { CLOSING, LIFECYCLE, SESSION_FOR_CALL } from './internalMembers';
 import { Lifecycle } from './Lifecycle';
-import { openSession } from './openSession';
-import { type OpenWaiter, OpenWaiters } from './OpenWaiters';
 import { parseCloseOptions } from './checkOptions';
 import type { CloseOptions } from './options';
 import { WARN, warnOfIgnoredContext } from './optionsArgument';
 import type { Session } from './Session';
-import { NOT_OPEN_STATUS, type LockStatus } from './status';
+import type { LockStatus } from './status';
 import { checkKeyArgument, checkListArguments } from './argumentOrder';
 import { checkReservedNames } from './validation';
 
@@ -48,19 +40,6 @@ export interface ILock {
   releaseLock(context: ContextLike, key: string): Promise<void>;
 }
 
-/** After a failed `open`, probes do not try again for this long, so that a process can log the status and exit. */
-const PROBE_RETRY_DELAY_MS = 1_000;
-
-/** Keeps a first call from spinning if a subclass's `open` fails at once. */
-const REOPEN_DELAY_MS = 50;
-
-/** Whether a failed `open` might succeed if it is simply tried again. */
-function isTransientFailure(error: unknown): boolean {
-  if (!isLockError(error, 'NO_QUORUM')) return false;
-  const cause: unknown = error.cause;
-  return !(cause instanceof MasterError && isPermanent(cause.kind));
-}
-
 /**
  * The base class of {@link RedisLock}: a Pip.Services component that is configured, opened, inspected and closed. The methods
  * that acquire locks are on `RedisLock`.
@@ -69,25 +48,12 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
   // Private at run time too, because it contains credentials.
   #config: LockConfig = parseConfig({});
   #references: IReferences | null = null;
-  readonly #lifecycle = new Lifecycle();
-  readonly #openWaiters = new OpenWaiters();
-  /**
-   * The first call on whose behalf `open` is being entered. It cannot be passed as an argument, because a subclass may
-   * override `open`.
-   */
-  #firstCall: OpenWaiter | null = null;
-  /** What `getStatus` returns while the lock is not open. After a failed `open`, it shows the masters' errors. */
-  #closedStatus = NOT_OPEN_STATUS;
-  /** When the last `open` succeeded or failed, on the monotonic clock. */
-  #lastOpenEndedMs = -Infinity;
-  /**
-   * Whether `isReady` or `getStatus` is opening the lock. It prevents recursion if a subclass's `open` calls one of
-   * them.
-   */
-  #isProbing = false;
-  /** Fires when `close` is called. The next `open` replaces it. */
-  #closing = new AbortController();
-
+  readonly #lifecycle = new Lifecycle({
+    config: () => this.#config,
+    references: () => this.#references,
+    open: (context) => this.open(context),
+    warn: (message) => this.#log(message),
+  });
   /** The warnings about misused calls that were logged. A call in a loop would otherwise flood the log. */
   readonly #warnings = new Set<string>();
 
@@ -108,64 +74,18 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
     return this.#lifecycle;
   }
 
-  /**
-   * @internal The session for a call that opens the lock on first use. A call after `close` does not open it again,
-   * because nobody would close those connections, and they would keep a process alive that is trying to exit.
-   *
-   * @param timeoutMs how long the call is willing to wait, or null if `options.retries` decides that
-   * @throws NOT_OPENED after `close`, and the errors of {@link open}
-   */
+  /** @internal The session for a call that opens the lock on first use. See {@link Lifecycle.openForCall}. */
   [SESSION_FOR_CALL](
     context: ContextLike,
     signal: CancelSignal | null,
     timeoutMs: number | null = 0,
   ): Session | Promise<Session> {
-    return this.#lifecycle.session ?? this.#openOnFirstUse(context, signal, timeoutMs);
+    return this.#lifecycle.session ?? this.#lifecycle.openForCall(context, signal, timeoutMs);
   }
 
   /** @internal Fires as soon as `close` is called, before any drain. */
   get [CLOSING](): CancelSignal {
-    return this.#closing.signal;
-  }
-
-  /** Tries for the call's timeout or for `connect_timeout`, whichever is longer. */
-  async #openOnFirstUse(context: ContextLike, signal: CancelSignal | null, timeoutMs: number | null): Promise<Session> {
-    const closing = this[CLOSING];
-    if (closing.aborted) throw notOpenedError(context, 'close() was called. Call open() to use it again');
-    const { retries, retryTimeoutMs, outageTimeoutMs } = this.#config.options;
-    const waitMs = timeoutMs ?? (retries === -1 ? Infinity : retries * retryTimeoutMs);
-    const deadlineMs = performance.now() + Math.min(waitMs, outageTimeoutMs);
-    // One pass is usually enough. The call needs another if it joined an attempt that was already giving up, or if a
-    // subclass's `open` does asynchronous work before it calls ours.
-    for (;;) {
-      signal?.throwIfAborted();
-      const waiter = { context, deadlineMs: Math.max(deadlineMs, this.#minOpenDeadlineMs()), prolongsAttempt: true };
-      try {
-        await withTimeout(this.#openFor(waiter), Infinity, signal, Error);
-        return this.#lifecycle.requireSession(context);
-      } catch (error) {
-        if (!isTransientFailure(error) || performance.now() >= deadlineMs) throw error;
-      } finally {
-        // The attempt must not go on for a call that its signal has ended.
-        waiter.deadlineMs = -Infinity;
-      }
-      await sleep(REOPEN_DELAY_MS);
-      closing.throwIfAborted();
-    }
-  }
-
-  #openFor(waiter: OpenWaiter): Promise<void> {
-    this.#firstCall = waiter;
-    try {
-      return this.open(waiter.context);
-    } finally {
-      this.#firstCall = null;
-    }
-  }
-
-  /** A call that joins an overdue attempt gets a `connect_timeout` of its own. Any other shares that of the attempt. */
-  #minOpenDeadlineMs(): number {
-    return this.#openWaiters.isOverdue ? performance.now() + this.#config.options.connectTimeoutMs : -Infinity;
+    return this.#lifecycle.closing;
   }
 
   /**
@@ -179,6 +99,7 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
   configure(config: RedisLockConfigSource, ...extraArguments: readonly unknown[]): void {
     rejectMisplacedSettings(extraArguments, 'configure');
     this.#config = parseConfig(config);
+    this.#lifecycle.forgetOutage();
   }
 
   /** Sets the Pip.Services discovery services, credential stores, loggers, counters and tracers for the next `open`. */
@@ -192,12 +113,15 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
   }
 
   /**
-   * Connects to the masters, and resolves when a quorum of them is ready. The others join in the background. It does
+   * Connects to the masters, and resolves when a quorum of them is connected. The others join in the background. It does
    * nothing if the lock is open, and first waits for `close` if the lock is closing.
    *
+   * A master that is recovering or quarantined counts as connected, although it cannot vote yet. So the lock may be open and
+   * still unable to grant a lock; {@link isReady} tells whether it can.
+   *
    * @param context an optional trace id or Pip.Services context
-   * @throws `NO_QUORUM` if no quorum is ready within `options.connect_timeout`. The message gives each master's error. The
-   *   lock stays closed, and `open` may be called again
+   * @throws `NO_QUORUM` if no quorum is connected within `options.connect_timeout`. The message gives each master's error.
+   *   The lock stays closed, and `open` may be called again
    * @throws `NO_CONNECTION`, `BAD_CONNECTION`, `DUPLICATE_MASTER` or `BAD_OPTION` if the configuration is invalid.
    *   `BAD_CONNECTION` also if discovery, a credential store or a credential function does not answer in time
    * @throws `CLOSED` if `close` is called meanwhile
@@ -206,68 +130,7 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
   async open(context: ContextLike = null, ...extraArguments: readonly unknown[]): Promise<void> {
     rejectMisplacedSettings([context, ...extraArguments], 'open');
     warnOfIgnoredContext(this, context, 'open');
-    if (this[CLOSING].aborted) this.#closing = new AbortController();
-    const begin = async (signal: AbortSignal): Promise<Session> => {
-      let found = NOT_OPEN_STATUS;
-      const keepStatus = (status: LockStatus): void => void (this.#closedStatus = found = status);
-      const config = this.#config;
-      // After `configure`, the waiting calls start again with the new configuration.
-      const shouldContinue: ShouldContinue = (errorFor) =>
-        this.#config === config && this.#openWaiters.shouldContinue(errorFor);
-      try {
-        // The connections outlive the request that opens them.
-        const session = await runDetached(
-          openSession,
-          context,
-          config,
-          this.#references,
-          signal,
-          keepStatus,
-          shouldContinue,
-        );
-        found = NOT_OPEN_STATUS;
-        return session;
-      } finally {
-        this.#openWaiters.isOverdue = false;
-        this.#closedStatus = found;
-        this.#lastOpenEndedMs = performance.now();
-      }
-    };
-    const joinsProbe = this.#isProbing && this.#lifecycle.kind === 'opening';
-    const waiter = this.#firstCall ?? { context, deadlineMs: this.#minOpenDeadlineMs(), prolongsAttempt: false };
-    this.#firstCall = null;
-    const opened = this.#lifecycle.open(begin, this[CLOSING]).catch((error: unknown) => {
-      // This call joined an `open` that a probe had started earlier. It is entitled to a full `connect_timeout` of its
-      // own.
-      if (joinsProbe && !this[CLOSING].aborted) return this.#lifecycle.open(begin, this[CLOSING]);
-      throw error;
-    });
-    await this.#openWaiters.wait(opened, waiter);
-  }
-
-  /**
-   * The first call opens the lock, but a service gets no requests until its readiness probe succeeds. So a probe starts
-   * opening the lock too, and a later probe tries again if that fails.
-   */
-  #openForProbe(): void {
-    if (this.#isProbing || this.#lifecycle.kind !== 'closed' || this[CLOSING].aborted) return;
-    if (this.#config.connections.length === 0 || performance.now() - this.#lastOpenEndedMs < PROBE_RETRY_DELAY_MS)
-      return;
-    this.#isProbing = true;
-    const open = async (): Promise<void> => this.open(null);
-    void open()
-      .catch((error: unknown) => this.#logProbeFailure(error))
-      .catch(() => {})
-      .finally(() => (this.#isProbing = false));
-  }
-
-  /**
-   * No caller receives the error of a probe's `open`, so it is logged. Unavailable masters already have warnings of
-   * their own.
-   */
-  #logProbeFailure(error: unknown): void {
-    if (isLockError(error, 'NO_QUORUM', 'CLOSED')) return;
-    this.#log(`isReady() or getStatus() could not open the lock: ${String(error)}`);
+    await this.#lifecycle.open(context);
   }
 
   /** @internal */
@@ -302,9 +165,7 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
     const traceContext = context as ContextLike;
     const { drain } = parseCloseOptions(traceContext, options);
     warnOfIgnoredContext(this, context, 'close');
-    this.#closing.abort(closedError(traceContext));
     await this.#lifecycle.close(traceContext, drain ?? 0);
-    this.#closedStatus = NOT_OPEN_STATUS;
   }
 
   /**
@@ -358,7 +219,7 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
    * vote. It sends nothing to Redis. If the lock was never opened or closed, it starts opening it in the background.
    */
   isReady(): boolean {
-    this.#openForProbe();
+    this.#lifecycle.openForProbe();
     return this.#lifecycle.session?.canLock ?? false;
   }
 
@@ -367,7 +228,7 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
    * as that attempt found them. If the lock was never opened or closed, it starts opening it in the background.
    */
   getStatus(): LockStatus {
-    this.#openForProbe();
-    return this.#lifecycle.session?.status() ?? this.#closedStatus;
+    this.#lifecycle.openForProbe();
+    return this.#lifecycle.status();
   }
 }

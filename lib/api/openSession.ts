@@ -1,4 +1,4 @@
-/** The work of `open`: resolves the configured masters, connects to them, and creates the session. */
+/** One attempt to open (see `Lifecycle.ts`): resolves the configured masters, connects to them, and creates the session. */
 import { types } from 'node:util';
 import type { ApplicationException } from 'pip-services4-commons-node';
 import type { LockConfig } from '../config/LockConfig';
@@ -8,28 +8,30 @@ import { traceIdOf, type ContextLike } from '../contract/Context';
 import type { IReferences } from '../contract/References';
 import { memoryWarning } from '../memory/MemoryConnection';
 import { Observer } from '../observe/Observer';
-import { MasterSet, type ShouldContinue } from '../quorum/MasterSet';
+import { MasterSet, type OpenProgress } from '../quorum/MasterSet';
 import { withTimeout } from '../time/sleep';
-import { addClientAdvice } from './clientAdvice';
 import { countInstance } from './instanceWarning';
 import { Session } from './Session';
 import { masterStatus, NOT_OPEN_STATUS, type LockStatus } from './status';
 
+interface OpenRequest {
+  readonly context: ContextLike;
+  readonly config: LockConfig;
+  readonly references: IReferences | null;
+  readonly signal: AbortSignal;
+  /** Receives the state of the masters if they did not reach a quorum, and while the attempt is overdue. */
+  readonly onNoQuorum: (status: LockStatus) => void;
+  /** Is asked repeatedly while there is no quorum, and decides whether to keep waiting for one. */
+  readonly shouldContinue: (progress: OpenProgress) => boolean;
+}
+
 /**
- * Resolves when a quorum of the masters is ready. If it fails, it leaves no connection or timer behind.
+ * Resolves when a quorum of the masters is connected. If it fails, it leaves no connection or timer behind.
  *
- * @param onNoQuorum receives the state of the masters if they did not reach a quorum, and while the attempt is overdue
- * @param shouldContinue decides whether to keep waiting for a quorum after `connect_timeout`
  * @throws the signal's reason if it fires first
  */
-export async function openSession(
-  context: ContextLike,
-  config: LockConfig,
-  references: IReferences | null,
-  signal: AbortSignal,
-  onNoQuorum: (status: LockStatus) => void,
-  shouldContinue: ShouldContinue,
-): Promise<Session> {
+export async function openSession(request: OpenRequest): Promise<Session> {
+  const { context, config, references, signal, onNoQuorum, shouldContinue } = request;
   const startedMs = performance.now();
   const observer = new Observer(references, config.name, config.logger());
   const warn = (message: string | null): void => {
@@ -49,17 +51,12 @@ export async function openSession(
     const reportStatus = (): void =>
       onNoQuorum({ ...NOT_OPEN_STATUS, quorum: masterSet.quorum, masters: masterSet.masters.map(masterStatus) });
     try {
-      await masterSet.open(context, signal, (errorFor) => {
-        reportStatus();
-        return shouldContinue((caller) => {
-          const error = errorFor(caller);
-          addClientAdvice(error, masterSet.masters);
-          return error;
-        });
+      await masterSet.open(context, signal, (progress) => {
+        if (progress.isOverdue) reportStatus();
+        return shouldContinue(progress);
       });
     } catch (error) {
       reportStatus();
-      addClientAdvice(error, masterSet.masters);
       await masterSet.close();
       throw error;
     }

@@ -41,8 +41,17 @@ import { ServerIdentities } from './ServerIdentities';
 import { StallGuard } from './StallGuard';
 import type { MasterVote } from './Votes';
 
-/** Decides whether `open` keeps waiting after `connect_timeout`. `errorFor` describes why there is no quorum yet. */
-export type ShouldContinue = (errorFor: (context: ContextLike) => Error) => boolean;
+/** How far `open` has come while it has no quorum. */
+export interface OpenProgress {
+  /** Whether `connect_timeout` has passed. */
+  readonly isOverdue: boolean;
+  /** Whether so many masters have failed that those which are still connecting could not form a quorum. */
+  readonly lacksQuorum: boolean;
+  /** Creates a NO_QUORUM error that describes the masters as they are now. */
+  readonly errorFor: (context: ContextLike) => Error;
+  /** Makes `open` report its progress again at once. */
+  readonly reviewNow: () => void;
+}
 
 export class MasterSet implements MasterOwner, VotingSet {
   readonly masters: readonly Master[];
@@ -104,22 +113,32 @@ export class MasterSet implements MasterOwner, VotingSet {
    * Connects to all masters, and waits until a quorum is connected. The rest get a further `node_timeout`, and join in
    * the background if they take longer.
    *
+   * @param shouldContinue is called repeatedly until then, and decides whether to wait beyond `connect_timeout`
    * @throws ConfigException DUPLICATE_MASTER or NOT_A_MASTER if an address does not lead to an independent master
-   * @throws ConnectionException NO_QUORUM if no quorum is connected within `connect_timeout`, or after that by the time
-   *   `shouldContinue` returns false
+   * @throws ConnectionException NO_QUORUM if the wait ends without a quorum
    * @throws the reason of `signal` if it fires first
    */
-  async open(context: ContextLike, signal: AbortSignal, shouldContinue: ShouldContinue = () => false): Promise<void> {
+  async open(
+    context: ContextLike,
+    signal: AbortSignal,
+    shouldContinue: (progress: OpenProgress) => boolean,
+  ): Promise<void> {
     const { masters, quorum } = this;
     const { connectTimeoutMs, nodeTimeoutMs } = this.options;
     for (const master of masters) master.connect();
-    signal.addEventListener('abort', () => this.#stateWaiter.wake(), { once: true });
+    const reviewNow = (): void => this.#stateWaiter.wake();
+    signal.addEventListener('abort', reviewNow, { once: true });
 
     const hasQuorum = (): boolean => masters.filter(({ state }) => isConnected(state)).length >= quorum;
     const isDecided = (): boolean => hasQuorum() || findFatalError(masters, quorum) !== null;
-    if (!(await this.#stateWaiter.until(isDecided, connectTimeoutMs, signal))) {
-      const errorFor = (caller: ContextLike): Error => openError(caller, this, masters, null);
-      await this.#stateWaiter.until(() => isDecided() || !shouldContinue(errorFor), Infinity, signal);
+    const errorFor = (caller: ContextLike): Error => openError(caller, this, masters, null);
+    const isOver = (isOverdue: boolean): boolean => {
+      const failed = masters.filter(({ state }) => !isConnected(state) && !isStarting(state));
+      const lacksQuorum = failed.length > this.#toleratedFailures;
+      return isDecided() || !shouldContinue({ isOverdue, lacksQuorum, errorFor, reviewNow });
+    };
+    if (!(await this.#stateWaiter.until(() => isOver(false), connectTimeoutMs, signal))) {
+      await this.#stateWaiter.until(() => isOver(true), Infinity, signal);
     }
     const wasDecidedInTime = isDecided();
     if (wasDecidedInTime) {

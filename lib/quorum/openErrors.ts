@@ -2,13 +2,22 @@
 
 import { ConfigException, type ApplicationException } from 'pip-services4-commons-node';
 import { traceIdOf, type ContextLike } from '../contract/Context';
-import { ErrorCode } from '../contract/ErrorCode';
-import { isPermanent, type MasterError, type MasterErrorKind } from '../master/errors';
+import { ErrorCode, isLockError } from '../contract/ErrorCode';
+import { isPermanent, MasterError, type MasterErrorKind } from '../master/errors';
 import type { Master } from '../master/Master';
 import { describeMasterError, noQuorumError, type MasterReport, type VotingSet } from './noQuorum';
 
 /** The errors which show that an address does not lead to an independent Redis master. */
 const NOT_A_MASTER: readonly MasterErrorKind[] = ['duplicate', 'replica', 'cluster-shard', 'sentinel', 'not-redis'];
+
+const AUTH_ADVICE =
+  "ioredis and redis 4 or later do not keep a password that is passed to auth(), so set it in the client's options";
+
+const CLIENT_ADVICE: Partial<Record<MasterErrorKind, string>> = {
+  'no-password': AUTH_ADVICE,
+  'wrong-password': AUTH_ADVICE,
+  timeout: 'If your client works because it waits longer, raise options.node_timeout and options.connect_timeout',
+};
 
 /**
  * Returns an error that makes further waiting pointless, or null. That is a server that is listed twice, or a permanent
@@ -31,7 +40,10 @@ export function openError(
   fatalError: MasterError | null,
 ): ApplicationException {
   if (fatalError === null || !NOT_A_MASTER.includes(fatalError.kind)) {
-    return noQuorumError(context, 'The lock could not be opened', voters, masters.map(reportState));
+    const error = noQuorumError(context, 'The lock could not be opened', voters, masters.map(reportState));
+    const advice = adviceForClients(masters);
+    if (advice.length > 0) error.message = [error.message.replace(/\.$/, ''), ...advice].join('. ');
+    return error;
   }
   const { address, kind, message: reason } = fatalError;
   const code = kind === 'duplicate' ? ErrorCode.DUPLICATE_MASTER : ErrorCode.NOT_A_MASTER;
@@ -39,6 +51,21 @@ export function openError(
   return new ConfigException(traceIdOf(context), code, message)
     .withDetails('address', address)
     .withDetails('reason', reason);
+}
+
+/** Whether a failed `open` might succeed if it is simply tried again. */
+export function isTransientOpenError(error: unknown): boolean {
+  if (!isLockError(error, 'NO_QUORUM')) return false;
+  const cause: unknown = error.cause;
+  return !(cause instanceof MasterError && isPermanent(cause.kind));
+}
+
+/** Explains why the lock may fail to connect although the application's client, whose settings it copied, works. */
+function adviceForClients(masters: readonly Master[]): readonly string[] {
+  const advice = masters
+    .filter(({ endpoint }) => endpoint.injected !== undefined)
+    .flatMap(({ lastError }) => (lastError === null ? [] : (CLIENT_ADVICE[lastError.kind] ?? [])));
+  return [...new Set(advice)];
 }
 
 function reportState({ address, state }: Master): MasterReport {
