@@ -24,7 +24,7 @@ export interface AcquireSession {
   /** The names of the keys in Redis: with the key prefix, and sorted. */
   redisKeys(keys: readonly string[]): readonly string[];
   /** Logs a warning if the TTL is unsafe or probably a mistake. */
-  warnAboutTtl(context: ContextLike, ttlMs: number): void;
+  warnAboutTtl(context: ContextLike, ttlMs: number, keys: readonly string[]): void;
   /** Wraps a grant in a lease, and registers that lease with the session. */
   createLease(
     context: ContextLike,

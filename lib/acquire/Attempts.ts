@@ -66,7 +66,7 @@ export class Attempts {
     const { queue } = this.waiter;
     const startedMs = performance.now();
     this.count += 1;
-    session.warnAboutTtl(request.context, request.ttlMs);
+    session.warnAboutTtl(request.context, request.ttlMs, request.keys);
     this.#permitPicker?.pickReserved(queue.releaseMessages.reservedKey);
     const queueEntry = joinsWaitQueue
       ? session.releaseListener.buildQueueEntry(queue, this.schedule, this.#reservations, this.#permitPicker !== null)

@@ -1,6 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 /** The component half of `RedisLock`: configuration, `open` and `close`, status and inspection. */
 import { parseConfig, rejectMisplacedSettings, type LockConfig } from '../config/LockConfig';
+import type { LockOptions } from '../config/LockOptions';
 import type { RedisLockConfigSource, RedisLockOptions, RetrySettings } from '../config/RedisLockConfig';
 import type { CancelSignal } from '../contract/CancelSignal';
 import type { IConfigurable, IOpenable, IReferenceable } from '../contract/component';
@@ -8,7 +9,7 @@ import type { ContextLike } from '../contract/Context';
 import type { IReferences } from '../contract/References';
 import { Observer } from '../observe/Observer';
 import { forceRelease, inspectKey, listLocks, type LockHolder, type LockInfo } from './inspection';
-import { CLOSING, LIFECYCLE, SESSION_FOR_CALL } from './internalMembers';
+import { CLOSING, LIFECYCLE, OPTIONS, SESSION_FOR_CALL } from './internalMembers';
 import { Lifecycle } from './Lifecycle';
 import { parseCloseOptions } from './checkOptions';
 import type { CloseOptions } from './options';
@@ -81,6 +82,11 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
     timeoutMs: number | null = 0,
   ): Session | Promise<Session> {
     return this.#lifecycle.session ?? this.#lifecycle.openForCall(context, signal, timeoutMs);
+  }
+
+  /** @internal The options of the session, or those that the next `open` will use. */
+  get [OPTIONS](): LockOptions {
+    return (this.#lifecycle.openOrDrainingSession ?? this.#config).options;
   }
 
   /** @internal Fires as soon as `close` is called, before any drain. */

@@ -7,4 +7,5 @@
 
 export const LIFECYCLE = Symbol('lifecycle');
 export const SESSION_FOR_CALL = Symbol('sessionForCall');
+export const OPTIONS = Symbol('options');
 export const CLOSING = Symbol('closing');

@@ -1,6 +1,7 @@
 /** Warns, once for each session and cause, of a TTL that is unsafe or probably a mistake. */
 import type { LockOptions } from '../config/LockOptions';
 import type { ContextLike } from '../contract/Context';
+import { RUN_MARKER_SUFFIX } from '../protocol/constants';
 import type { MasterSet } from '../quorum/MasterSet';
 
 interface WarningSession {
@@ -13,9 +14,16 @@ const SECOND_MS = 1000;
 const UNIT_HINT = 'Note that every TTL and timeout is in milliseconds';
 
 /** A quarantine lasts for `restart_guard`. A lock with a longer TTL can still be held when a master that lost it votes again. */
-export function warnIfTtlTooLong({ options, masterSet }: WarningSession, context: ContextLike, ttlMs: number): void {
+export function warnIfTtlTooLong(
+  { options, masterSet }: WarningSession,
+  context: ContextLike,
+  ttlMs: number,
+  keys: readonly string[],
+): void {
   const { restartGuardMs } = options;
   if (ttlMs <= restartGuardMs || restartGuardMs === 0) return;
+  // The TTL of a run marker is the period of its job, so the caller could not follow this advice.
+  if (keys.some((key) => key.endsWith(RUN_MARKER_SUFFIX))) return;
   const message =
     `A TTL of ${ttlMs} ms is longer than options.restart_guard (${restartGuardMs} ms). ` +
     'If most masters lose their data or the set of masters changes, the lock may be granted again while it is held. ' +

@@ -50,7 +50,7 @@ export interface LeaseSession {
    *
    * @throws BAD_TTL, CLOSED
    */
-  validityMs(context: ContextLike, ttlMs: number): number;
+  validityMs(context: ContextLike, ttlMs: number, keys: readonly string[]): number;
   /** Stops tracking and renewing a lease that has ended. */
   unregisterLease(lease: LeaseInfo): void;
 }
@@ -69,8 +69,8 @@ export class LeaseRounds {
   ) {}
 
   /** See {@link LeaseSession.validityMs}. */
-  validityMs(ttlMs: number): number {
-    return this.session.validityMs(this.context, ttlMs);
+  validityMs(ttlMs: number, keys: readonly string[]): number {
+    return this.session.validityMs(this.context, ttlMs, keys);
   }
 
   async extend(lease: LeaseInfo, quorumLock: QuorumLock, ttlMs: number): Promise<ExtendResult> {
