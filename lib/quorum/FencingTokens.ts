@@ -28,29 +28,24 @@ import {
 } from '../protocol/fencing';
 import type { QueueEntry } from '../protocol/waitQueue';
 import { Stopwatch, type Clock } from '../time/Stopwatch';
+import { FencingClock } from './FencingClock';
 import type { AttemptResult, GrantedAttempt, QuorumLock, FailedAttempt } from './QuorumLock';
 import type { AttemptOptions, Rounds } from './Rounds';
 import { type MasterVote, FencingProposal, type Votes } from './Votes';
 
-/** Above this, tokens increase by one at a time, so that a wrong clock cannot exhaust the safe integers. */
-const MAX_CLOCK_BASED_TOKEN = 2 ** 52;
-
 export class FencingTokens {
-  /**
-   * How far the stored tokens have been seen ahead of this process's clock. Adding it to each proposal spares a process
-   * with a slow clock the second round.
-   */
-  #clockOffsetMicros = 0;
-  #lastProposed = 0;
+  readonly #fencingClock: FencingClock;
 
-  /** @param nowMicros the wall clock in microseconds, so that two processes rarely propose the same token */
+  /** @param nowMicros the wall clock in microseconds */
   constructor(
     private readonly rounds: Rounds,
     private readonly masters: readonly Master[],
     private readonly quorum: number,
     private readonly clock: Clock,
-    private readonly nowMicros: () => number,
-  ) {}
+    nowMicros: () => number,
+  ) {
+    this.#fencingClock = new FencingClock(nowMicros);
+  }
 
   /** Like {@link Rounds.acquire}, with a fencing token. If no token can be agreed on, the lock is released again. */
   async acquire(
@@ -59,25 +54,15 @@ export class FencingTokens {
     queueEntry: QueueEntry | null,
     options: AttemptOptions,
   ): Promise<AttemptResult> {
-    const proposal = this.#propose();
+    const proposal = new FencingProposal(this.#fencingClock.propose(), this.masters.length);
     const attempt = await this.rounds.acquire(keys, ttlMs, queueEntry, { ...options, proposal });
     if (attempt.kind !== 'granted') return attempt;
-    this.#updateClockOffset(proposal);
+    this.#fencingClock.observe(Math.max(...proposal.highestTokens));
     if (this.#isAccepted(proposal)) return { ...attempt, fencingToken: proposal.fencingToken };
 
     const result = await this.#proposeHigherToken(attempt, proposal);
     if (result.kind !== 'granted') await this.rounds.release(attempt.quorumLock, 'dequeue');
     return result;
-  }
-
-  #propose(): FencingProposal {
-    const fromClock = Math.min(this.nowMicros() + this.#clockOffsetMicros, MAX_CLOCK_BASED_TOKEN);
-    this.#lastProposed = Math.max(this.#lastProposed + 1, fromClock);
-    return new FencingProposal(this.#lastProposed, this.masters.length);
-  }
-
-  #updateClockOffset({ highestTokens }: FencingProposal): void {
-    this.#clockOffsetMicros = Math.max(this.#clockOffsetMicros, Math.max(...highestTokens) - this.nowMicros());
   }
 
   /** The second round, after too few masters accepted the first proposal. */
