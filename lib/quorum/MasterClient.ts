@@ -47,16 +47,16 @@ const alwaysResend = (): boolean => true;
 export class MasterClient {
   /** Called when the master starts or stops rejecting locks, or rejects them for a different reason. */
   onHealthChange: (master: Master) => void = () => {};
-  /** Created by the first release on a master behind Sentinels. */
-  #recentReleases: RecentReleases | null = null;
+  readonly #recentReleases: RecentReleases;
 
   /** @param index the position of the master in the `Votes` and the `QuorumLock` of each round */
   constructor(
     private readonly index: number,
     private readonly master: Master,
   ) {
+    this.#recentReleases = new RecentReleases(master);
     master.onServerChange = () => {
-      for (const quorumLock of this.#recentReleases?.takeAll() ?? []) this.#trackUnconfirmedRelease(quorumLock);
+      for (const quorumLock of this.#recentReleases.takeAll()) this.#trackUnconfirmedRelease(quorumLock);
     };
   }
 
@@ -154,9 +154,7 @@ export class MasterClient {
         if (!votes.counts(this.master)) return onUnconfirmed(supersededError(address));
       }
       if (reply.kind === 'none') return onUnconfirmed(reply.error);
-      if (reply.count > 0 && this.master.isBehindSentinels) {
-        (this.#recentReleases ??= new RecentReleases()).add(quorumLock, performance.now());
-      }
+      if (reply.count > 0) this.#recentReleases.add(quorumLock, performance.now());
       // Finding nothing is not a loss if we may have deleted the token ourselves: with a first try whose reply was
       // lost, or as an orphan after a reconnection.
       const wasDeletedEarlier = reply.count === 0 && (mayHaveRunBefore || quorumLock.wasDeletedAsOrphanOn(address));
