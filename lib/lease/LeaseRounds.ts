@@ -73,14 +73,16 @@ export class LeaseRounds {
     return this.session.validityMs(this.context, ttlMs, keys);
   }
 
-  async extend(lease: LeaseInfo, quorumLock: QuorumLock, ttlMs: number): Promise<ExtendResult> {
+  /** @param isShortening whether the holder means the lock to expire sooner than before */
+  async extend(lease: LeaseInfo, quorumLock: QuorumLock, ttlMs: number, isShortening = false): Promise<ExtendResult> {
     const { masterSet, observer } = this.session;
+    const maxReplacedMs = isShortening ? Math.max(ttlMs, quorumLock.longestTtlMs) : ttlMs;
+    const send = (): Promise<ExtendResult> => masterSet.rounds.extend(quorumLock, ttlMs, true, maxReplacedMs);
     this.#isExtending = true;
-    let extended = await masterSet.rounds.extend(quorumLock, ttlMs, true);
+    let extended = await send();
     // The masters did reply, but this process was too busy to read the replies in time. That is no outage, so try again
     // at once.
-    if (extended.kind === 'no-quorum' && hasLateVote(extended.masterVotes) && lease.isValid())
-      extended = await masterSet.rounds.extend(quorumLock, ttlMs, true);
+    if (extended.kind === 'no-quorum' && hasLateVote(extended.masterVotes) && lease.isValid()) extended = await send();
     this.#isExtending = false;
     if (extended.kind === 'no-quorum') this.#reportExtendFailure(lease.keys, extended.masterVotes);
     if (extended.kind === 'extended') {

@@ -2195,9 +2195,10 @@ if #proof > 33 then
   local failure = checkSameServer(string.sub(proof, 33 + 1))
   if failure then return failure end
 end
-local token, ttlMs, isLeaseValid, shouldNotify = unpack(ARGV)
+local token, requestedTtlMs, isLeaseValid, shouldNotify = ARGV[1], tonumber(ARGV[2]), ARGV[3], ARGV[4]
+local maxReplacedMs = tonumber(ARGV[5] or '')
 local ourTokens = { token }
-for i = 5, #ARGV do table.insert(ourTokens, ARGV[i]) end
+for i = 6, #ARGV do table.insert(ourTokens, ARGV[i]) end
 local isMasterAdmitted = proof == '' or redis.call('hget', 'redlock:guard', membershipField) == admission
 if not isMasterAdmitted then
   local fields = redis.call('hmget', 'redlock:guard', membershipField, string.sub(admission, 1, 13))
@@ -2348,9 +2349,14 @@ if not isHeld then
   if not isMasterAdmitted then return { 'not-admitted' } end
   return isUnclear and { 'unclear' } or 0
 end
-local function writeToken(key, others)
+local function chooseTtl(key, others, keyTtlMs)
+  local remainingMs = others and others.ownExpiryMs - nowMs() or keyTtlMs
+  local isOvertaken = maxReplacedMs and remainingMs > maxReplacedMs and findLock(key, { token }) ~= 'gone'
+  return isOvertaken and remainingMs or requestedTtlMs
+end
+local function writeToken(key, others, ttlMs)
   if not others then
-    local result = redis.pcall('set', key, token, 'PX', ttlMs)
+    local result = redis.pcall('set', key, token, 'PX', string.format('%.0f', ttlMs))
     return result.err and result or nil
   end
   local function holderIdOf(token)
@@ -2476,17 +2482,18 @@ end
 local rejection = nil
 for i, key in ipairs(KEYS) do
   local others = otherHolders[i]
-  local previousTtlMs = shouldNotify == '1' and redis.call('pttl', key) or 0
-  local failure = writeToken(key, others)
+  local previousTtlMs = redis.call('pttl', key)
+  local ttlMs = chooseTtl(key, others, previousTtlMs)
+  local failure = writeToken(key, others, ttlMs)
   if failure then
     rejection = rejection or failure
-    local minTtlMs = others and redis.call('pttl', key) or 0
+    local minTtlMs = others and previousTtlMs or 0
     local prolonged = redis.pcall('pexpire', key, math.max(minTtlMs, ttlMs))
     if type(prolonged) == 'table' then return rejection end
-    local secondFailure = states[i] ~= 'own' and writeToken(key, others)
+    local secondFailure = states[i] ~= 'own' and writeToken(key, others, ttlMs)
     if secondFailure then return secondFailure end
   end
-  if previousTtlMs > tonumber(ttlMs) and redis.call('pttl', key) < previousTtlMs - 1 then
+  if shouldNotify == '1' and previousTtlMs > ttlMs and redis.call('pttl', key) < previousTtlMs - 1 then
     local function queueKey(key)
       local permitAt = string.find(key, ' redlock:place:', 1, true)
       return 'redlock:waiting:' .. (permitAt and string.sub(key, 1, permitAt - 1) or key)

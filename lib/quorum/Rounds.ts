@@ -262,13 +262,20 @@ export class Rounds {
    * revived. No joint quorum is needed, because the lock already excludes the holders of other memberships.
    *
    * @param isLeaseValid whether the current validity has not run out yet
+   * @param maxReplacedMs the longest remaining time that the new TTL may replace. A caller that may extend the lock again
+   *   sets it as low as it can, so that this request cannot undo that extension if it is delayed
    */
-  async extend(quorumLock: QuorumLock, ttlMs: number, isLeaseValid: boolean): Promise<ExtendResult> {
+  async extend(
+    quorumLock: QuorumLock,
+    ttlMs: number,
+    isLeaseValid: boolean,
+    maxReplacedMs = Infinity,
+  ): Promise<ExtendResult> {
     const { keys, token, formerTokens: previousTokens } = quorumLock;
     const votes = this.#newVotes(grantVerdict);
     const validity = this.#startValidity(ttlMs);
     quorumLock.recordExtension(ttlMs, votes);
-    const request = { keys, token, ttlMs, isLeaseValid, isNotifying: this.isNotifying, previousTokens };
+    const request = { keys, token, ttlMs, isLeaseValid, isNotifying: this.isNotifying, maxReplacedMs, previousTokens };
     const round = { votes, quorumLock, request, args: [...keys, ...encodeExtend(request)] };
     await this.#run(votes, (client) => client.extend(round));
 

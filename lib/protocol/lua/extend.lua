@@ -5,13 +5,17 @@
   the previous token, so that late calls by the previous holder have no effect. There may be several previous tokens,
   because a lock can be handed over repeatedly, and this master may have missed some of those steps.
 
+  This request may have been delayed on a connection that the client has replaced but could not kill. A later extension
+  may then have set a longer TTL, on which the lease relies. The client therefore says how much time it expects to find.
+
   KEYS      the lock keys
 
   ARGV[1]   lock token
   ARGV[2]   new TTL in ms
   ARGV[3]   '1' if the caller's lease is still valid
   ARGV[4]   '1' to notify the first waiter if the lock now expires sooner
-  ARGV[5..] previous tokens of the lock
+  ARGV[5]   the longest remaining time in ms that the new TTL may replace; empty for any
+  ARGV[6..] previous tokens of the lock
   Last      admission proof
 
   Replies, with n for the number of keys:
@@ -25,9 +29,10 @@
 ]]
 include('admissionProof')
 
-local token, ttlMs, isLeaseValid, shouldNotify = unpack(ARGV)
+local token, requestedTtlMs, isLeaseValid, shouldNotify = ARGV[1], tonumber(ARGV[2]), ARGV[3], ARGV[4]
+local maxReplacedMs = tonumber(ARGV[5] or '')
 local ourTokens = { token }
-for i = 5, #ARGV do table.insert(ourTokens, ARGV[i]) end
+for i = 6, #ARGV do table.insert(ourTokens, ARGV[i]) end
 
 -- A master that is not admitted may still have the lock, for example after a restart with persistence. While the lease
 -- is valid, nobody else can hold the lock, so finding the token is enough. After that, the token may be stale: the
@@ -60,10 +65,18 @@ if not isHeld then
   return isUnclear and { 'unclear' } or 0
 end
 
+-- The TTL for our token: the requested one, unless a later extension has overtaken this request. That cannot have
+-- happened while the key has only a previous token, because every extension writes the current one.
+local function chooseTtl(key, others, keyTtlMs)
+  local remainingMs = others and others.ownExpiryMs - nowMs() or keyTtlMs
+  local isOvertaken = maxReplacedMs and remainingMs > maxReplacedMs and findLock(key, { token }) ~= 'gone'
+  return isOvertaken and remainingMs or requestedTtlMs
+end
+
 -- Writes our token with its new TTL, and keeps the tokens of other readers. Returns an error reply, or nil.
-local function writeToken(key, others)
+local function writeToken(key, others, ttlMs)
   if not others then
-    local result = redis.pcall('set', key, token, 'PX', ttlMs)
+    local result = redis.pcall('set', key, token, 'PX', string.format('%.0f', ttlMs))
     return result.err and result or nil
   end
   include('writeHolders')
@@ -75,25 +88,26 @@ end
 local rejection = nil
 for i, key in ipairs(KEYS) do
   local others = otherHolders[i]
-  local previousTtlMs = shouldNotify == '1' and redis.call('pttl', key) or 0
+  local previousTtlMs = redis.call('pttl', key)
+  local ttlMs = chooseTtl(key, others, previousTtlMs)
 
-  local failure = writeToken(key, others)
+  local failure = writeToken(key, others, ttlMs)
   if failure then
     rejection = rejection or failure
     -- A master that has reached maxmemory rejects SET but accepts PEXPIRE, so its locks need not be lost. A master that
     -- rejects all writes rejects PEXPIRE too. The key must not expire before its other readers do.
-    local minTtlMs = others and redis.call('pttl', key) or 0
+    local minTtlMs = others and previousTtlMs or 0
     local prolonged = redis.pcall('pexpire', key, math.max(minTtlMs, ttlMs))
     if type(prolonged) == 'table' then return rejection end
     -- PEXPIRE is enough only if the value is exactly our token. Otherwise write again, to update our expiry in a list,
     -- or to replace a previous token with which a second process could adopt the lock too. Redis checks maxmemory only
     -- until the first write of a script, so the write succeeds now.
-    local secondFailure = states[i] ~= 'own' and writeToken(key, others)
+    local secondFailure = states[i] ~= 'own' and writeToken(key, others, ttlMs)
     if secondFailure then return secondFailure end
   end
 
   -- The first waiter sleeps until the expiry that it was told. Other readers may keep the key for as long as before.
-  if previousTtlMs > tonumber(ttlMs) and redis.call('pttl', key) < previousTtlMs - 1 then
+  if shouldNotify == '1' and previousTtlMs > ttlMs and redis.call('pttl', key) < previousTtlMs - 1 then
     include('queueKeys')
     include('notify')
     local firstWaiter = redis.pcall('zrange', queueKey(key), 0, 0)[1]
