@@ -11,32 +11,41 @@ import { lockLostError } from '../contract/errors';
 import type { Lease } from '../lease/Lease';
 import type { ReleaseOutcome } from '../lease/leaseData';
 import { abortOnRead, onLeaseEnd } from '../lease/leaseSignal';
+import type { Renewable } from '../lease/Renewer';
 import { ExpiryTimer } from '../time/ExpiryTimer';
+import { withTimeout } from '../time/sleep';
 import { Stopwatch, systemClock } from '../time/Stopwatch';
-import { Timer } from '../time/Timer';
 import type { PlainKeySet } from './PlainKeyQuorum';
-import type { WriteResult } from './PlainKeys';
+import { PlainKeyError, type WriteResult } from './PlainKeys';
 
 const PLAIN_KEY_TAKEN = 'its key on the cluster was lost, and another client has locked it since';
 const PLAIN_KEY_EXPIRED = 'its key on the cluster expired before it could be renewed';
 
-export const isClusterLease = (lease: Lease | ClusterLease): lease is ClusterLease => 'writePlainKeys' in lease;
-
-/** A quorum lock together with its plain keys. */
-export class ClusterLease {
+/** A quorum lock together with its plain keys. `Redlock.using` has the session's `Renewer` renew it like any lease. */
+export class ClusterLease implements Renewable {
   /** How much longer the plain keys are certain to exist, in ms. There is no limit until they are first written. */
   #plainRemainingMs: () => number = () => Infinity;
   /** Extensions run one at a time, so that both parts end up with the TTL of the same one. */
   #lastExtension: Promise<unknown> = Promise.resolve();
+  /** Whether a write with a shorter TTL is unconfirmed, so that the plain keys may still have their longer one. */
+  #isShortening = false;
+  #isRenewing = false;
   #expiry: ExpiryTimer | null = null;
   #isReleased = false;
   readonly #controller = new AbortController();
 
+  /** @param longestTtlMs the longest TTL that the plain keys have been given; Infinity if it is unknown */
   constructor(
     private readonly session: Session,
     private readonly quorumLease: Lease,
     private readonly plainKeys: PlainKeySet,
+    private longestTtlMs = 0,
   ) {}
+
+  /** Fires when either part is lost, once {@link watchExpiry} has been called. */
+  get signal(): CancelSignal {
+    return this.#controller.signal;
+  }
 
   /** How much longer both parts are certain to be held, in ms. */
   remaining(): number {
@@ -55,10 +64,14 @@ export class ClusterLease {
   async writePlainKeys(ttlMs: number): Promise<WriteResult> {
     const stopwatch = new Stopwatch(systemClock);
     const validityMs = this.session.masterSet.rounds.validityMs(ttlMs);
+    this.#isShortening ||= validityMs < this.#plainRemainingMs();
+    this.longestTtlMs = Math.max(this.longestTtlMs, ttlMs);
+    const expiry = { ttlMs, maxReplacedMs: this.#isShortening ? this.longestTtlMs : ttlMs };
     // A write with a shorter TTL may run although its reply is lost, so the validity shrinks before it is sent.
     const meanwhileMs = Math.min(this.#plainRemainingMs(), validityMs);
     this.#plainRemainingMs = () => meanwhileMs - stopwatch.elapsedMs();
-    const result = await this.plainKeys.write(ttlMs, () => this.quorumLease.isValid());
+    const result = await this.plainKeys.write(expiry, () => this.quorumLease.isValid());
+    this.#isShortening = false;
     // A late reply must not revive the lease, because another host may have held the plain keys in between.
     if (result !== 'contended' && this.isValid()) this.#plainRemainingMs = () => validityMs - stopwatch.elapsedMs();
     return result;
@@ -99,43 +112,56 @@ export class ClusterLease {
   }
 
   /**
-   * Renews both parts every third of `ttlMs` until the lease ends.
-   *
-   * @returns a signal that is aborted when either part is lost
+   * Extends both parts for the `Renewer`, which runs only so many renewals at once. A hung node can hold up a write for
+   * many seconds, and its leases would then starve all others. So this call fails after `node_timeout` while the extension
+   * goes on, and further calls fail immediately until that has ended.
    */
-  autoRenew(ttlMs: number): CancelSignal {
-    const { quorumLease, session } = this;
-    let timer: Timer;
-    const schedule = (delayMs: number): void => {
-      if (this.isValid() && !session.isClosed) timer = new Timer(renew, delayMs, true);
-    };
-    const renew = (): void => {
-      this.extend(ttlMs).then(
-        () => schedule(ttlMs / 3),
-        () => schedule(Math.min(ttlMs / 10, this.remaining() / 3)),
-      );
-    };
-    timer = new Timer(renew, Math.min(ttlMs / 3, this.remaining() / 2), true);
+  async renew(chooseTtl: () => number): Promise<void> {
+    if (this.#isRenewing) throw new PlainKeyError('an earlier renewal is still unanswered');
+    const ttlMs = chooseTtl();
+    if (ttlMs === 0) return;
+    this.#isRenewing = true;
+    const extension = this.extend(ttlMs).finally(() => (this.#isRenewing = false));
+    await withTimeout(extension, this.session.options.nodeTimeoutMs, null, () => new PlainKeyError('it is slow'));
+  }
 
+  remainingMaxHoldMs(): number {
+    return this.quorumLease.remainingMaxHoldMs();
+  }
+
+  /** Ends the lease for good if it has expired. */
+  async verify(): Promise<void> {
+    if (this.#hasExpiredUnnoticed) this.#lose(PLAIN_KEY_EXPIRED);
+  }
+
+  /** Makes {@link signal} fire as soon as either part is lost. */
+  watchExpiry(): void {
+    const { quorumLease, session } = this;
     const onExpiry = (): void => void this.#lose(PLAIN_KEY_EXPIRED);
     this.#expiry = new ExpiryTimer(session.localQueues.expiryPoller, () => this.remaining(), onExpiry);
     this.#expiry.start();
     onLeaseEnd(quorumLease, () => {
-      timer.clear();
-      this.#expiry?.stop();
-      this.#expiry = null;
+      this.#stopWatching();
       if (quorumLease.error !== null) this.#controller.abort(quorumLease.error);
     });
     // No timer fires while the routine blocks the event loop, so reading the signal checks the clock too.
-    abortOnRead(this.#controller.signal, () => this.#expiry !== null && !this.isValid(), onExpiry);
+    abortOnRead(this.#controller.signal, () => this.#hasExpiredUnnoticed, onExpiry);
     if (!this.isValid()) onExpiry();
-    return this.#controller.signal;
+  }
+
+  get #hasExpiredUnnoticed(): boolean {
+    return this.#expiry !== null && !this.isValid();
+  }
+
+  #stopWatching(): void {
+    this.session.renewer.remove(this);
+    this.#expiry?.stop();
+    this.#expiry = null;
   }
 
   /** Ends the lease, and returns the error that says why. If the quorum lock has ended too, its reason is reported. */
   #lose(reason: string): Error {
-    this.#expiry?.stop();
-    this.#expiry = null;
+    this.#stopWatching();
     const error = this.quorumLease.error ?? lockLostError(null, this.quorumLease.keys, reason);
     // A renewal that was in flight during the release must not abort a routine that has already finished.
     if (!this.#isReleased) this.#controller.abort(error);

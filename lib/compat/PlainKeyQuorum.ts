@@ -3,7 +3,7 @@
  * a majority of the clusters, so holding them on a majority excludes that host, and tolerates the same failures.
  */
 import { majority } from '../admission/membership';
-import { PlainKeyError, type DeleteResult, type PlainKeys, type WriteResult } from './PlainKeys';
+import { PlainKeyError, type DeleteResult, type PlainKeyExpiry, type PlainKeys, type WriteResult } from './PlainKeys';
 
 /** The plain keys of a lock, on one cluster or on several. */
 export type PlainKeySet = Pick<PlainKeys, 'write' | 'delete' | 'rollBack'>;
@@ -12,8 +12,8 @@ export class PlainKeyQuorum implements PlainKeySet {
   constructor(private readonly members: readonly PlainKeys[]) {}
 
   /** @throws PlainKeyError if the clusters that replied do not decide the outcome */
-  async write(ttlMs: number, holdsQuorum: () => boolean): Promise<WriteResult> {
-    const writes = this.members.map((member) => member.write(ttlMs, holdsQuorum));
+  async write(expiry: PlainKeyExpiry, holdsQuorum: () => boolean): Promise<WriteResult> {
+    const writes = this.members.map((member) => member.write(expiry, holdsQuorum));
     // A cluster whose ACL denies the keys cannot vote for a `redlock` host either.
     const result = await tally(writes, (vote) => vote !== 'contended');
     if (result === 'undecided') throw new PlainKeyError('too few of the clusters replied');

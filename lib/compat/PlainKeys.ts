@@ -15,6 +15,12 @@ const MIN_TIMEOUT_MS = 2_000;
 
 const SLOT_COUNT = 16_384;
 
+export interface PlainKeyExpiry {
+  readonly ttlMs: number;
+  /** A key of this lock that has more time left keeps it, because this write must have been overtaken by a later one. */
+  readonly maxReplacedMs: number;
+}
+
 /** `unlockable` means that `redlock` could not lock the keys either: the ACL denies them, or they store data. */
 export type WriteResult = 'written' | 'contended' | 'unlockable';
 
@@ -44,8 +50,7 @@ interface ClusterClient extends RedisClient {
 
 /**
  * For each client, the number of commands per slot that have timed out and are still unanswered. The application's
- * client may queue commands without limit while a node hangs, so no write is added to such a slot. This also keeps a
- * delayed write from overtaking a later one and shortening the key's TTL.
+ * client may queue commands without limit while a node hangs, so no write is added to such a slot.
  */
 const overdueByClient = new WeakMap<RedisClient, Map<number, number>>();
 
@@ -108,10 +113,10 @@ export class PlainKeys {
    * @param holdsQuorum whether the caller holds the lock in the voting slots right now
    * @throws PlainKeyError if the outcome is unknown
    */
-  async write(ttlMs: number, holdsQuorum: () => boolean): Promise<WriteResult> {
-    let reply = await this.#write(ttlMs, []);
+  async write(expiry: PlainKeyExpiry, holdsQuorum: () => boolean): Promise<WriteResult> {
+    let reply = await this.#write(expiry, []);
     if (reply !== 'unlockable' && reply.length > 0 && reply.every(isLibraryToken) && holdsQuorum()) {
-      reply = await this.#write(ttlMs, reply);
+      reply = await this.#write(expiry, reply);
     }
     if (reply === 'unlockable') return reply;
     return reply.length === 0 ? 'written' : 'contended';
@@ -133,11 +138,15 @@ export class PlainKeys {
   }
 
   /** @returns the values of the locks that are in the way, which is an empty list on success */
-  async #write(ttlMs: number, replaceable: readonly string[]): Promise<readonly string[] | 'unlockable'> {
+  async #write(
+    { ttlMs, maxReplacedMs }: PlainKeyExpiry,
+    replaceable: readonly string[],
+  ): Promise<readonly string[] | 'unlockable'> {
     if (this.overdue.has(this.slot)) throw new PlainKeyError('an earlier command is still unanswered');
     const existedBefore = this.#mayExist;
     this.#mayExist = true;
-    const writing = this.#send(LUA.writePlainKeys, [String(ttlMs), ...replaceable]).finally(() => {
+    const args = [String(ttlMs), maxReplacedMs === Infinity ? '' : String(maxReplacedMs), ...replaceable];
+    const writing = this.#send(LUA.writePlainKeys, args).finally(() => {
       // The client retries and redirects each command separately, so this write may have run after the deletion.
       if (this.#isDeleted) this.rollBack();
     });
@@ -186,6 +195,7 @@ const isLibraryToken = (value: string): boolean => parseOwner(value.slice(SECRET
 /**
  * The cluster slot of a key: the CRC-16 (XMODEM) of its hash tag, or of the whole key if it has none. Waiting for the
  * server's CROSSSLOT error instead would make a lock on several slots depend on a node that it does not need.
+ * The `cluster-key-slot` package is no substitute, because it disagrees with Redis about keys such as `a{}{b}`.
  */
 function slotOf(key: string): number {
   const hashTag = /^[^{]*\{([^}]+)\}/.exec(key)?.[1];

@@ -1,14 +1,17 @@
 /**
- * The `Redlock` and `Lock` classes of the `redlock` package, implemented on top of `RedisLock`. This file has the public
- * classes, `sharedLocks.ts` supplies their connections, and `RedlockCall.ts` carries out each call. Error messages that
+ * The `Redlock` and `Lock` classes of the `redlock` package, implemented on top of `RedisLock`. Error messages that
  * `redlock` also has must keep their wording, because programs match on them.
+ *
+ * This file has the public classes. `dropInOptions.ts` reads their options, and `sharedLocks.ts` supplies their
+ * connections. `RedlockCall.ts` carries out each call, waits for a stalled server with `stalls.ts`, and reports through
+ * `AttemptLog.ts`. `ClusterLease.ts` and the two files about plain keys matter only on a Redis Cluster.
  */
 import { EventEmitter } from 'node:events';
 import type { RedisClient, RedisLockOptions, RetrySettings } from '../config/RedisLockConfig';
 import type { CancelSignal } from '../contract/CancelSignal';
-import { configError } from '../contract/configErrors';
 import { isLockError } from '../contract/ErrorCode';
-import { isClusterLease } from './ClusterLease';
+import { runHolding } from '../observe/telemetry';
+import { DropInOptions } from './dropInOptions';
 import { RedlockCall, type HeldResources } from './RedlockCall';
 import {
   ExecutionError,
@@ -18,21 +21,13 @@ import {
   type RedlockSettings,
 } from './redlockTypes';
 import { closeSharedLocks, isRealClient, sharedLockFor } from './sharedLocks';
-import { StallBudget, stallTimeoutMs } from './stalls';
+import { StallBudget } from './stalls';
 
 /**
  * The signal that `Redlock.using` passes to its routine. It is aborted when the lock is lost, and `error` is then an
  * `ExecutionError` that says why. The routine is not interrupted, so check `aborted` before each step that needs the lock.
  */
 export type RedlockAbortSignal = CancelSignal & { error?: Error };
-
-const DEFAULTS: RedlockSettings = {
-  driftFactor: 0.01,
-  retryCount: 10,
-  retryDelay: 200,
-  retryJitter: 100,
-  automaticExtensionThreshold: 500,
-};
 
 /** The lease behind each lock that this process acquired. A lock that a program rebuilt from its value has no entry. */
 const heldLocks = new WeakMap<RedlockLock, HeldResources>();
@@ -58,12 +53,12 @@ const heldLocks = new WeakMap<RedlockLock, HeldResources>();
  * await redlock.using(['orders/17'], 5000, async (signal) => work(signal));
  * ```
  */
-export class Redlock extends (EventEmitter as unknown as new () => RedlockEvents) {
+export class Redlock extends (EventEmitter as new () => RedlockEvents) {
   /** The clients that were passed to the constructor. */
   readonly clients: Set<RedisClient>;
   /** The settings that apply unless a call overrides them, with the defaults filled in. */
   readonly settings: RedlockSettings;
-  readonly #options: RedisLockOptions;
+  readonly #options: DropInOptions;
 
   /**
    * Creates a lock manager. It does not connect until the first call.
@@ -91,11 +86,8 @@ export class Redlock extends (EventEmitter as unknown as new () => RedlockEvents
         'new Redlock() does not support custom scripts, because this library runs its own. Remove the third argument.',
       );
     }
-    const overrides = Object.entries(settings).filter(([name, value]) => name in DEFAULTS && typeof value === 'number');
-    const options = settings.options ?? {};
-    if (typeof options !== 'object') throw configError('options', 'must be an object, such as { node_timeout: 1000 }');
-    this.#options = { ...options };
-    this.settings = { ...defaultsFrom(options), ...Object.fromEntries(overrides) };
+    this.#options = new DropInOptions(settings.options ?? {});
+    this.settings = this.#options.completeSettings(settings);
     // Report a wrong configuration early. But `redlock` accepts mocks as long as nothing is locked, so this class must too.
     if ([...this.clients].every(isRealClient)) sharedLockFor(this.clients, this.#options);
   }
@@ -164,7 +156,7 @@ export class Redlock extends (EventEmitter as unknown as new () => RedlockEvents
     lock.expiration = 0;
     const call = this.#createCall(lock.resources, settings);
     await call.release(heldLocks.get(lock), lock.value);
-    return { attempts: call.attempts };
+    return { attempts: call.attempts.entries };
   }
 
   /**
@@ -223,7 +215,7 @@ export class Redlock extends (EventEmitter as unknown as new () => RedlockEvents
     }
     const lock = await this.acquire(resources, duration, settings);
     try {
-      return await routine(autoRenew(lock, duration));
+      return await runWhileRenewing(heldLocks.get(lock), duration, routine);
     } finally {
       await releaseAfterRoutine(lock);
     }
@@ -245,7 +237,7 @@ export class Redlock extends (EventEmitter as unknown as new () => RedlockEvents
       if (this.listenerCount('error') > 0) this.emit('error', error);
     };
     const merged = { ...this.settings, ...settings, driftFactor };
-    const stalls = new StallBudget(stallTimeoutMs(this.clients.size, this.#options));
+    const stalls = new StallBudget(this.#options.stallTimeoutMs(this.clients.size));
     return new RedlockCall(
       this.clients,
       () => sharedLockFor(this.clients, this.#options),
@@ -257,23 +249,10 @@ export class Redlock extends (EventEmitter as unknown as new () => RedlockEvents
   }
 
   #createLock(call: RedlockCall, value: string, duration: number, held: HeldResources | null): RedlockLock {
-    const lock = new RedlockLock(this, call.resources, value, call.attempts, call.expirationOf(held, duration));
+    const lock = new RedlockLock(this, call.resources, value, call.attempts.entries, call.expirationOf(held, duration));
     if (held !== null) heldLocks.set(lock, held);
     return lock;
   }
-}
-
-/** Four options of `RedisLock` mean the same as settings. Each call overrides them, so they apply as the settings' defaults. */
-function defaultsFrom(options: RedisLockOptions & RetrySettings): RedlockSettings {
-  const first = (fallback: number, ...values: readonly unknown[]): number =>
-    Number(values.find((value) => (value ?? '') !== '') ?? fallback);
-  return {
-    ...DEFAULTS,
-    driftFactor: first(DEFAULTS.driftFactor, options.drift_factor, options.driftFactor),
-    retryCount: first(DEFAULTS.retryCount, options.retries, options.retryCount),
-    retryDelay: first(DEFAULTS.retryDelay, options.retry_timeout, options.retryDelay),
-    retryJitter: first(DEFAULTS.retryJitter, options.retry_jitter, options.retryJitter),
-  };
 }
 
 /**
@@ -297,14 +276,20 @@ function checkDuration(duration: number): void {
   if (Math.floor(duration) !== duration) throw new Error('Duration must be an integer value in milliseconds.');
 }
 
-/** Renews a lock until it is released. Returns a signal that is aborted if the lock is lost. */
-function autoRenew(lock: RedlockLock, duration: number): RedlockAbortSignal {
-  const held = heldLocks.get(lock);
+/** Runs the routine of `using`, and renews its lock until that is released. */
+function runWhileRenewing<T>(
+  held: HeldResources | undefined,
+  duration: number,
+  routine: (signal: RedlockAbortSignal) => Promise<T>,
+): Promise<T> {
   // A lock on an empty list of resources has no lease, and cannot be lost.
-  if (held === undefined) return new AbortController().signal;
-  const { session, lease } = held;
-  if (!isClusterLease(lease)) session.renewer.add(lease, duration);
-  const signal = isClusterLease(lease) ? lease.autoRenew(duration) : lease.signal;
+  if (held === undefined) return routine(new AbortController().signal);
+  held.session.renewer.add(held.lease, duration);
+  return runHolding(held.quorumLease, () => routine(withError(held.lease.signal)));
+}
+
+/** Adds the `error` property that the signals of `redlock` have. */
+function withError(signal: CancelSignal): RedlockAbortSignal {
   let error: Error | undefined;
   const get = (): Error | undefined =>
     signal.aborted ? (error ??= new ExecutionError((signal.reason as Error).message, [])) : undefined;

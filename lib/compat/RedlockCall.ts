@@ -1,6 +1,10 @@
 /**
- * Carries out one `acquire`, `extend` or `release` of the `Redlock` class, and reports it the way the `redlock` package
- * does: as a list of attempts with one vote per client, and an `ExecutionError` when the retries run out.
+ * Carries out one `acquire`, `extend` or `release` of the `Redlock` class, and throws an `ExecutionError` when its retries
+ * run out.
+ *
+ * `AcquireLoop` waits for a lock that is held, as it does for `RedisLock`. Two loops are added here for what only
+ * `redlock` retries. `#retryWhileUnavailable` repeats an opening, an extension or a release that has reached too few
+ * servers. `#acquire` starts again if it has got the quorum lock, but not the plain keys on a Redis Cluster.
  */
 import { AcquireLoop } from '../acquire/AcquireLoop';
 import type { RetryOptions } from '../acquire/RetrySchedule';
@@ -14,31 +18,31 @@ import type { RedisClient } from '../config/RedisLockConfig';
 import { isLockError } from '../contract/ErrorCode';
 import { closedError, lockLostError } from '../contract/errors';
 import type { Lease } from '../lease/Lease';
+import { traceWait } from '../observe/telemetry';
+import { EXCLUSIVE } from '../protocol/lockKinds';
 import { lockNoQuorumError, toMasterReport } from '../quorum/noQuorum';
 import { QuorumLock, type AttemptResult } from '../quorum/QuorumLock';
 import { withRoundCapacity } from '../quorum/RoundLimiter';
 import { sleep } from '../time/sleep';
 import { WakeableTimer } from '../time/WakeableTimer';
+import { AttemptLog } from './AttemptLog';
 import { ClusterLease } from './ClusterLease';
 import { PlainKeyQuorum, type PlainKeySet } from './PlainKeyQuorum';
 import { isPlainKeyError, PlainKeyError, PlainKeys } from './PlainKeys';
-import {
-  ExecutionError,
-  errorForVotes,
-  resourceLocked,
-  buildExecutionStats,
-  type ExecutionStats,
-  type RedlockSettings,
-} from './redlockTypes';
+import { ExecutionError, resourceLocked, type RedlockSettings } from './redlockTypes';
 import type { StallBudget } from './stalls';
 
 /** A lock that this process holds for a `Redlock`. */
 export interface HeldResources {
   readonly session: Session;
+  /** The whole lock. It is the same as `quorumLease` unless there are plain keys. */
   readonly lease: Lease | ClusterLease;
+  readonly quorumLease: Lease;
   /** The lock token, which `redlock` calls the lock's value. */
   readonly value: string;
 }
+
+type GrantedAttempt = Extract<AttemptResult, { readonly kind: 'granted' }>;
 
 /**
  * The last failure to open each lock. The first call waits for the masters to connect. If that fails, the calls in the
@@ -55,7 +59,7 @@ const EXECUTION_ERROR_CODES = ['NO_QUORUM', 'LOCK_LOST', 'NOT_HELD', 'CLOSED', '
  * resources it succeeds without contacting Redis, and returns null instead of a lock.
  */
 export class RedlockCall {
-  readonly attempts: Promise<ExecutionStats>[] = [];
+  readonly attempts: AttemptLog;
   readonly #keys: readonly string[];
   readonly #schedule: RetryOptions;
 
@@ -69,51 +73,58 @@ export class RedlockCall {
     readonly resources: string[],
     private readonly settings: RedlockSettings,
     private readonly stalls: StallBudget,
-    private readonly onError: (error: Error) => void,
+    onError: (error: Error) => void,
   ) {
     // JavaScript programs pass numeric ids as resources, which `redlock` accepts.
     this.#keys = [
       ...new Set(resources.map((key: unknown) => (typeof key === 'number' ? String(key) : (key as string)))),
     ];
     this.#schedule = scheduleOf(settings);
+    this.attempts = new AttemptLog(clients, resources.length, Math.max(1, this.#schedule.retries + 1), onError);
   }
 
   acquire(ttlMs: number): Promise<HeldResources | null> {
-    return this.#run(async () => {
-      const session = await this.#retryWhileUnavailable(() => this.#openSession());
-      const closing = this.currentLock()[CLOSING];
-      const { retryTimeoutMs, retryJitterMs } = this.#schedule;
-      // Only a cluster needs more than one pass: the quorum lock may be free while a `redlock` host holds the plain keys.
-      for (let { retries } = this.#schedule; ;) {
-        const startedMs = performance.now();
-        const granted = await this.stalls.run(() => this.#acquireQuorum(session, ttlMs, retries));
-        if (granted === null) return null;
-        const waitedMs = performance.now() - startedMs;
-        const held = await this.#addPlainKeys(session, granted.lease, granted.value, ttlMs);
-        if ('lease' in held) return held;
-        void this.attempts.splice(
-          -1,
-          1,
-          Promise.resolve(this.#emitErrors(buildExecutionStats(this.clients, () => held))),
-        );
-        if (retries !== -1) {
-          // The wait for the quorum lock counts against the same retries.
-          retries -= 1 + (retryTimeoutMs === 0 ? 0 : Math.floor(waitedMs / retryTimeoutMs));
-          if (retries < 0) return null;
-        }
-        const delayMs = retryTimeoutMs + (2 * Math.random() - 1) * retryJitterMs;
-        await new WakeableTimer().sleep(performance.now() + Math.max(1, delayMs), closing);
-        if (closing.aborted) throw closedError(null);
-      }
-    });
+    return this.#run(async () => traceWait({ keys: this.#keys, kind: EXCLUSIVE }, () => this.#acquire(ttlMs)));
   }
 
-  /** @returns null if another client held the lock until the retries ran out */
+  /** @returns null if the retries ran out */
+  async #acquire(ttlMs: number): Promise<HeldResources | null> {
+    const session = await this.#retryWhileUnavailable(() => this.#openSession());
+    const closing = this.currentLock()[CLOSING];
+    const { retryTimeoutMs, retryJitterMs } = this.#schedule;
+    // Only a cluster needs more than one pass: the quorum lock may be free while a `redlock` host holds the plain keys.
+    for (let { retries } = this.#schedule; ;) {
+      const startedMs = performance.now();
+      const granted = await this.stalls.run(() => this.#acquireQuorum(session, ttlMs, retries));
+      if (granted === null) return null;
+      const waitedMs = performance.now() - startedMs;
+      const held = await this.#addPlainKeys(session, granted.lease, granted.attempt.quorumLock.token, ttlMs);
+      if ('lease' in held) {
+        this.attempts.addVotes(granted.attempt);
+        return held;
+      }
+      this.attempts.addUnanimous(held);
+      if (retries !== -1) {
+        // The wait for the quorum lock counts against the same retries.
+        retries -= 1 + (retryTimeoutMs === 0 ? 0 : Math.floor(waitedMs / retryTimeoutMs));
+        if (retries < 0) return null;
+      }
+      const delayMs = retryTimeoutMs + (2 * Math.random() - 1) * retryJitterMs;
+      await new WakeableTimer().sleep(performance.now() + Math.max(1, delayMs), closing);
+      if (closing.aborted) throw closedError(null);
+    }
+  }
+
+  /**
+   * Logs the attempts that fail. The one that succeeds is returned instead, because the plain keys may still refuse it.
+   *
+   * @returns null if another client held the lock until the retries ran out
+   */
   async #acquireQuorum(
     session: Session,
     ttlMs: number,
     retries: number,
-  ): Promise<{ readonly lease: Lease; readonly value: string } | null> {
+  ): Promise<{ readonly lease: Lease; readonly attempt: GrantedAttempt } | null> {
     const { retryTimeoutMs, retryJitterMs } = this.#schedule;
     // Hung masters make each attempt slow, so the retries are limited by time as well as by count.
     const timeout = retries === -1 ? null : retries * (retryTimeoutMs + retryJitterMs) + this.stalls.timeoutMs;
@@ -126,17 +137,14 @@ export class RedlockCall {
       maxTtlMs(session.options),
     );
     checkRequest(request, session.options);
-    let value = '';
-    const onAttempt = (acquired: AttemptResult): void => {
-      if (this.stalls.excuses(acquired)) return;
-      // Release notifications cause extra attempts, but programs expect at most `retryCount` + 1. Drop the oldest.
-      if (this.attempts.length === this.#maxAttempts) void this.attempts.shift();
-      this.attempts.push(this.#statsOf(acquired));
-      if (acquired.kind === 'granted') value = acquired.quorumLock.token;
+    let granted: GrantedAttempt | undefined;
+    const onAttempt = (attempt: AttemptResult): void => {
+      if (attempt.kind === 'granted') granted = attempt;
+      else if (!this.stalls.excuses(attempt)) this.attempts.addVotes(attempt);
     };
     const compatRetries = { schedule: { ...this.#schedule, retries }, onAttempt };
     const lease = await new AcquireLoop(session, { ...request, compatRetries }).tryAcquire();
-    return lease && { lease, value };
+    return lease === null || granted === undefined ? null : { lease, attempt: granted };
   }
 
   /**
@@ -146,11 +154,12 @@ export class RedlockCall {
    */
   async #addPlainKeys(session: Session, lease: Lease, value: string, ttlMs: number): Promise<HeldResources | Error> {
     const plainKeys = this.#plainKeysOf(session, value);
-    if (plainKeys === null) return { session, lease, value };
+    if (plainKeys === null) return { session, lease, quorumLease: lease, value };
     const clusterLease = new ClusterLease(session, lease, plainKeys);
     const result = await clusterLease.writePlainKeys(ttlMs).catch((error: PlainKeyError) => error);
-    if (result === 'unlockable' && lease.isValid()) return { session, lease, value };
-    if (result === 'written' && clusterLease.isValid()) return { session, lease: clusterLease, value };
+    if (result === 'unlockable' && lease.isValid()) return { session, lease, quorumLease: lease, value };
+    if (result === 'written' && clusterLease.isValid())
+      return { session, lease: clusterLease, quorumLease: lease, value };
     await clusterLease.rollBack();
     if (isPlainKeyError(result)) return result;
     if (result === 'contended') return resourceLocked(this.resources.length);
@@ -183,11 +192,12 @@ export class RedlockCall {
         const session = await this.#openSession();
         const lease = await this.#extendByValue(session, value, ttlMs);
         const plainKeys = this.#plainKeysOf(session, value);
-        if (plainKeys === null) return { session, lease, value };
-        const clusterLease = new ClusterLease(session, lease, plainKeys);
+        if (plainKeys === null) return { session, lease, quorumLease: lease, value };
+        const clusterLease = new ClusterLease(session, lease, plainKeys, Infinity);
         // A PlainKeyError is not rolled back, because the lock is still held for its previous duration.
         const result = await clusterLease.writePlainKeys(ttlMs);
-        if (result !== 'contended' && clusterLease.isValid()) return { session, lease: clusterLease, value };
+        if (result !== 'contended' && clusterLease.isValid())
+          return { session, lease: clusterLease, quorumLease: lease, value };
         await clusterLease.rollBack();
         return null;
       }),
@@ -249,10 +259,6 @@ export class RedlockCall {
     return Math.floor(Date.now() + remainingMs - extraDriftFactor * ttlMs);
   }
 
-  get #maxAttempts(): number {
-    return Math.max(1, this.#schedule.retries + 1);
-  }
-
   async #openSession(): Promise<Session> {
     const lock = this.currentLock();
     const opening = Promise.resolve(lock[SESSION_FOR_CALL](null, null));
@@ -289,7 +295,7 @@ export class RedlockCall {
     try {
       const result = this.#keys.length === 0 ? null : await operation();
       if (result !== null || this.#keys.length === 0) {
-        this.#padAttempts(1, null);
+        this.attempts.endWithSuccess();
         return result;
       }
     } catch (reason) {
@@ -297,37 +303,11 @@ export class RedlockCall {
       // The lock closes with its clients. Report what `ioredis` would, because programs match on that message.
       error = isLockError(reason, 'CLOSED', 'NOT_OPENED') ? new Error('Connection is closed.') : reason;
     }
-    // Programs expect `retryCount` + 1 attempts in the error, even if slow masters left no time for that many.
-    this.#padAttempts(this.#maxAttempts, error);
-    throw new ExecutionError('The operation was unable to achieve a quorum during its retry window.', this.attempts);
-  }
-
-  /**
-   * Pads the list of attempts to `count` by repeating the last one.
-   *
-   * @param error the vote of every client if no attempt was recorded; null for a vote in favour
-   */
-  #padAttempts(count: number, error: Error | null): void {
-    const last =
-      this.attempts.at(-1) ?? Promise.resolve(this.#emitErrors(buildExecutionStats(this.clients, () => error)));
-    while (this.attempts.length < count) this.attempts.push(last);
-  }
-
-  /** Converts the votes of the masters into one vote per client, once all masters have replied or timed out. */
-  async #statsOf({ votes, ...acquired }: AttemptResult): Promise<ExecutionStats> {
-    await votes?.waitForAll();
-    const masterVotes = votes?.masterVotes ?? ('masterVotes' in acquired ? acquired.masterVotes : []);
-    const cast = masterVotes.map(({ vote }) => vote);
-    // A single client owns all votes (a lone cluster has three). Several mock clients share the vote of one in-memory master.
-    const votesOf = (index: number) => (this.clients.size === 1 ? cast : [cast[index] ?? cast[0] ?? null]);
-    return this.#emitErrors(
-      buildExecutionStats(this.clients, (index) => errorForVotes(votesOf(index), this.resources.length)),
+    this.attempts.endWithFailure(error);
+    throw new ExecutionError(
+      'The operation was unable to achieve a quorum during its retry window.',
+      this.attempts.entries,
     );
-  }
-
-  #emitErrors(stats: ExecutionStats): ExecutionStats {
-    for (const error of stats.votesAgainst.values()) this.onError(error);
-    return stats;
   }
 }
 

@@ -93,25 +93,6 @@ export function resourceLocked(resources: number): ResourceLockedError {
   return new ResourceLockedError(`The operation was applied to: 0 of the ${resources} requested resources.`);
 }
 
-/**
- * @internal Builds the statistics of one attempt.
- *
- * @param objectionOf returns the reason why the client at an index voted against, or null if it voted in favour
- */
-export function buildExecutionStats(
-  clients: ReadonlySet<RedisClient>,
-  objectionOf: (index: number) => Error | null,
-): ExecutionStats {
-  const votesFor = new Set<RedisClient>();
-  const votesAgainst = new Map<RedisClient, Error>();
-  for (const [index, client] of [...clients].entries()) {
-    const error = objectionOf(index);
-    if (error === null) votesFor.add(client);
-    else votesAgainst.set(client, error);
-  }
-  return { membershipSize: clients.size, quorumSize: Math.floor(clients.size / 2) + 1, votesFor, votesAgainst };
-}
-
 /** Declared through a method, whose parameter is bivariant, so that a listener may take a subclass of `Error`. */
 type Listener = { listen(error: Error): void }['listen'];
 

@@ -6,15 +6,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { CLOSING } from '../api/internalMembers';
 import { RedisLock } from '../api/RedisLock';
 import { isCluster } from '../config/clientSettings';
-import { DROP_IN } from '../config/LockOptions';
 import type { RedisClient, RedisLockOptions } from '../config/RedisLockConfig';
-
-/**
- * The default `node_timeout` for a single server. No other master can vote in its place, so a short timeout would gain
- * nothing, and would drop the connection at every stall. Sentinel and cluster clients keep the usual default, because it
- * also limits how long a failover goes unnoticed.
- */
-const SINGLE_SERVER_TIMEOUT_MS = 5_000;
+import type { DropInOptions } from './dropInOptions';
 
 /** The members of the supported clients that are read here. */
 interface KnownClient extends RedisClient {
@@ -22,7 +15,10 @@ interface KnownClient extends RedisClient {
   readonly status?: string;
   readonly isOpen?: boolean;
   readonly closing?: boolean;
+  /** The settings: `options` in most clients, and `_options` or `nodeByAddress` in a cluster client of `redis`. */
   readonly options?: { readonly sentinels?: unknown };
+  readonly _options?: unknown;
+  readonly nodeByAddress?: unknown;
   /** A cluster client of `redis` emits `disconnect` instead of `end`. */
   on?(event: 'end' | 'disconnect', listener: () => void): unknown;
 }
@@ -30,7 +26,7 @@ interface KnownClient extends RedisClient {
 /** The `RedisLock` that serves every `Redlock` with exactly these clients and options. */
 interface SharedLock {
   readonly clients: readonly KnownClient[];
-  readonly options: RedisLockOptions;
+  readonly options: DropInOptions;
   lock: RedisLock;
 }
 
@@ -43,7 +39,7 @@ const sharedLocks = new WeakMap<RedisClient, readonly SharedLock[]>();
  */
 export function isRealClient(client: RedisClient | undefined): boolean {
   if (typeof client?.duplicate !== 'function') return false;
-  const { options, _options, nodeByAddress } = client as unknown as Readonly<Record<string, unknown>>;
+  const { options, _options, nodeByAddress } = client as KnownClient;
   return [options, _options, nodeByAddress].some((settings) => typeof settings === 'object' && settings !== null);
 }
 
@@ -52,8 +48,8 @@ export function isRealClient(client: RedisClient | undefined): boolean {
  *
  * @throws ConfigException BAD_CONNECTION if the settings of a client cannot be copied, BAD_OPTION if an option is invalid
  */
-export function sharedLockFor(clients: ReadonlySet<RedisClient>, options: RedisLockOptions): RedisLock {
-  const found = sharedBy(clients).find((shared) => areSameOptions(shared.options, options));
+export function sharedLockFor(clients: ReadonlySet<RedisClient>, options: DropInOptions): RedisLock {
+  const found = sharedBy(clients).find((shared) => areSameOptions(shared.options.given, options.given));
   if (found === undefined) {
     const shared: SharedLock = { clients: [...clients], options, lock: newLock([...clients], options) };
     for (const client of clients) sharedLocks.set(client, [...(sharedLocks.get(client) ?? []), shared]);
@@ -77,22 +73,22 @@ function sharedBy(clients: ReadonlySet<RedisClient>): readonly SharedLock[] {
   );
 }
 
-/** Any two loggers count as equal. A program that passes a child logger per request would otherwise leak connections. */
+/**
+ * Any two loggers count as equal, and so do any two `counters`. A program that passes a child logger per request would
+ * otherwise leak connections.
+ */
 function areSameOptions(left: RedisLockOptions, right: RedisLockOptions): boolean {
-  const comparable = (options: RedisLockOptions): object => ({ ...options, logger: Boolean(options.logger) });
+  const comparable = (options: RedisLockOptions & { readonly counters?: unknown }): object => ({
+    ...options,
+    logger: Boolean(options.logger),
+    counters: Boolean(options.counters),
+  });
   return left === right || isDeepStrictEqual(comparable(left), comparable(right));
 }
 
-function newLock(clients: readonly KnownClient[], options: RedisLockOptions): RedisLock {
+function newLock(clients: readonly KnownClient[], options: DropInOptions): RedisLock {
   const isSingleServer = clients.length === 1 && clients.every(isStandalone);
-  const withDefaults = {
-    ...options,
-    ...(isSingleServer && { node_timeout: options.node_timeout ?? SINGLE_SERVER_TIMEOUT_MS }),
-    // `redlock` leaves locks in place when its clients close. Programs rely on that, for example to run a job once an hour.
-    release_on_close: options.release_on_close ?? false,
-    [DROP_IN]: true,
-  };
-  return new RedisLock([...clients], withDefaults);
+  return new RedisLock([...clients], options.forRedisLock(isSingleServer));
 }
 
 const isStandalone = (client: KnownClient): boolean =>

@@ -3,13 +3,10 @@
  * command only delays it, and its users read an `ExecutionError` as "another host has the lock". With several clients the
  * other servers decide, but a single client leaves nothing to do except wait.
  */
-import type { RedisLockOptions } from '../config/RedisLockConfig';
 import { isLockError } from '../contract/ErrorCode';
 import { MasterError, type MasterErrorKind } from '../master/errors';
 import type { AttemptResult } from '../quorum/QuorumLock';
 import { sleep } from '../time/sleep';
-
-const DEFAULT_STALL_TIMEOUT_MS = 15_000;
 
 /** While a master is reconnecting, calls fail immediately. They are repeated at this interval. */
 const POLL_INTERVAL_MS = 50;
@@ -19,12 +16,6 @@ const POLL_INTERVAL_MS = 50;
  * counts as a stall because `ioredis` holds commands back until a server has loaded its data.
  */
 const STALL_KINDS: readonly MasterErrorKind[] = ['timeout', 'late', 'unadmitted', 'loading'];
-
-/** How long a call waits for a stalled server. A user who sets a timeout expects calls to fail after it. */
-export function stallTimeoutMs(clientCount: number, { node_timeout, outage_timeout }: RedisLockOptions): number {
-  if (clientCount > 1) return 0;
-  return Math.min(Number(node_timeout) || DEFAULT_STALL_TIMEOUT_MS, Number(outage_timeout ?? Infinity));
-}
 
 /** The time that one call may spend on a stalled server, without using up its retries or reporting failed attempts. */
 export class StallBudget {

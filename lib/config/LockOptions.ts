@@ -128,6 +128,11 @@ function readQuorum(options: Section): number | 'majority' {
   return readInteger(options, 'quorum', 1) ?? SAFETY_DEFAULTS.quorum;
 }
 
+/** Whether an option has a value that is not blank, under its name or an alias. */
+export function isOptionSet(options: Section, key: keyof typeof OPTION_ALIASES): boolean {
+  return options.has(configuredName(options, key));
+}
+
 /** Returns the name or alias under which an option is set, or its main name if it is not set. */
 function configuredName(options: Section, key: keyof typeof OPTION_ALIASES): string {
   const [name = key, duplicate] = [key, ...OPTION_ALIASES[key]].filter((candidate) => options.has(candidate));

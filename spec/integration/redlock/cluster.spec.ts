@@ -3,7 +3,9 @@ import { expect } from 'chai';
 import { Cluster } from 'ioredis';
 import { createCluster } from 'redis';
 import OldRedlock from 'redlock';
+import { spy } from 'sinon';
 import { RedisLock } from '../../../lib';
+import { MAX_CONCURRENT_ROUNDS } from '../../../lib/quorum/RoundLimiter';
 import Redlock, { ExecutionError, Lock, ResourceLockedError } from '../../../lib/redlock';
 import type { ClusterNode } from '../../support/cluster/ClusterNode';
 import { moveSlot } from '../../support/cluster/moveSlot';
@@ -328,6 +330,49 @@ describe('Redlock on a Redis Cluster, next to hosts that run the redlock package
       });
 
       expect([await succeeds(using), isAborted]).to.eql([false, true]);
+    });
+
+    it('goes on renewing a lock while the plain keys of hundreds of others hang', async () => {
+      const client = connect();
+      const redlock = new Redlock([client], { ...PATIENT, options: { logger: { warn: () => {} } } });
+      const send = client.eval.bind(client) as (...args: unknown[]) => Promise<unknown>;
+      let finish = (): void => {};
+      const finished = new Promise<void>((resolve) => (finish = resolve));
+      const running = new Set<string>();
+      let healthyWrites = 0;
+      const evalOrHang = async (...args: unknown[]): Promise<unknown> => {
+        if (running.has(String(args[2]))) await finished;
+        if (args[2] === 'healthy') healthyWrites += 1;
+        return send(...args);
+      };
+      Object.assign(client, { eval: evalOrHang });
+      const others = Array.from({ length: MAX_CONCURRENT_ROUNDS }, (_, index) => `hung-${index}`).map((key) =>
+        succeeds(redlock.using([key], 3 * SHORT, () => (running.add(key), finished))),
+      );
+      await until(() => running.size === others.length, 'all other locks are held', 20_000);
+
+      const using = redlock.using(['healthy'], 3 * SHORT, async (signal) => {
+        await until(() => healthyWrites > 1 || signal.aborted, 'the lock is renewed or lost', 20_000);
+        return signal.aborted;
+      });
+      expect(await using.finally(finish)).to.equal(false);
+      await Promise.all(others);
+    });
+
+    it('lets only a deliberate shortening, or its repetition, replace a longer TTL of the plain key', async () => {
+      const client = connect();
+      const sent = spy(client, 'eval');
+      const redlock = new Redlock([client], ONCE);
+      const lock = await (await redlock.acquire(['limited'], LONG / 2)).extend(LONG);
+      const repair = breakScripts(client, () => Promise.reject(new Error('CLUSTERDOWN The cluster is down')));
+      expect(await succeeds(lock.extend(LONG / 4))).to.equal(false);
+      repair();
+      const { value, expiration } = await (await lock.extend(LONG / 4)).extend(LONG / 2);
+      await new Lock(redlock, ['limited'], value, [], expiration).extend(LONG / 8);
+
+      const limits = sent.args.map((args: readonly unknown[]) => args[5]);
+      expect(limits).to.eql([LONG / 2, LONG, LONG, LONG / 2, ''].map(String));
+      expect(await redis.pttl('limited')).to.be.at.most(LONG / 8);
     });
 
     it('keeps the lock after a failed extension, for the shorter of the two durations', async () => {
