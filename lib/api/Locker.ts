@@ -131,9 +131,18 @@ export class Locker<Held extends Lease = Lease> {
     checkCallback(this.#defaults.context ?? null, work, order);
     const merged = this.#merge(options, 'withLock');
     const lease = await this.#withRequest({ ...merged, autoRenew: merged.autoRenew ?? true }, acquire);
-    const inside = (): T | Promise<T> => runInAsyncContext(lease, () => work(lease as never));
     // Not awaited, so that the next frame of an async stack trace is the application's. A DEADLOCK error names it.
-    return runWithLease(merged.context, lease, true, merged, inside);
+    return this.runCallback(lease, () => work(lease as never), merged);
+  }
+
+  /** @internal The second half of {@link withLock}: runs the callback under a lease of this object, and releases it. */
+  runCallback<T>(lease: Lease, callback: () => T | Promise<T>, options = this.#defaults): Promise<T> {
+    return runWithLease(options.context, lease, true, options, () => runInAsyncContext(lease, callback));
+  }
+
+  /** @internal The session that would serve a call with these options. It opens the lock if nobody has. */
+  session({ context, signal = null, timeout = null }: LockerOptions): Session | Promise<Session> {
+    return this.#lock[LIFECYCLE].openOrDrainingSession ?? this.#lock[SESSION_FOR_CALL](context, signal, timeout);
   }
 
   /**
@@ -192,8 +201,8 @@ export class Locker<Held extends Lease = Lease> {
 
   async #requestAfterOpening(options: LockerOptions): Promise<AcquireRequest> {
     const startedMs = performance.now();
-    const { context, signal = null, timeout = null } = options;
-    const request = this.#buildRequest(await this.#lock[SESSION_FOR_CALL](context, signal, timeout), options);
+    const { timeout = null } = options;
+    const request = this.#buildRequest(await this.session(options), options);
     // The time spent on connecting counts against the timeout.
     return timeout === null || timeout === 0 ? request : { ...request, startedMs };
   }

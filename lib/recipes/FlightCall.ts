@@ -1,0 +1,289 @@
+/**
+ * One call of the function that `singleFlight` returns.
+ *
+ * The host that computes holds a write lock, and runs the computation as a `withLock` callback. The other hosts wait for a read
+ * lock on the same key, and only to learn that the computation has ended. Readers are admitted together, whereas with a mutex
+ * they would return one after another. If the value is then still missing, they queue for the write lock and take turns.
+ *
+ * Every step is awaited by the one before it, with no callback in between. Deadlock detection and `close({ drain })` find a
+ * call's enclosing callback by following that chain.
+ */
+import { ConflictException } from 'pip-services4-commons-node';
+import { OPTIONS } from '../api/internalMembers';
+import type { Locker } from '../api/Locker';
+import type { RedisLock } from '../api/RedisLock';
+import type { Session } from '../api/Session';
+import { isPresent } from '../contract/argumentChecks';
+import type { CancelSignal } from '../contract/CancelSignal';
+import { traceIdOf, type ContextLike } from '../contract/Context';
+import { ErrorCode, isLockError } from '../contract/ErrorCode';
+import { closedError } from '../contract/errors';
+import { quoteKey } from '../contract/printable';
+import type { Lease } from '../lease/Lease';
+import { traceWait } from '../observe/telemetry';
+import { onAbort } from '../time/onAbort';
+import { sleep } from '../time/sleep';
+import type { Stopwatch } from '../time/Stopwatch';
+import { cancellable } from './cancellable';
+import { registerComputation, registerWait } from './flightCycles';
+import { FlightGroup, type Outcome, type Promotion } from './FlightGroup';
+
+/** Twice the default TTL, so that a caller outlasts the lock of a host that has died. */
+const DEFAULT_TIMEOUT_MS = 60_000;
+
+/** The cache may be on the same Redis server, so the lock cannot have the name of the cached value. */
+const LOCK_SUFFIX = '/flight';
+
+/** The arguments of a call, merged with the options of its `singleFlight`. */
+export interface FlightRequest<T> {
+  readonly key: string;
+  readonly get: () => T | null | undefined | PromiseLike<T | null | undefined>;
+  readonly compute: (signal: CancelSignal) => T | PromiseLike<T>;
+  readonly ttlMs: number | null;
+  readonly maxHoldMs: number | null;
+  /** Null if the user has not set one. */
+  readonly timeoutMs: number | null;
+  /** Runs since the call was made. */
+  readonly stopwatch: Stopwatch;
+  readonly signal: CancelSignal | null;
+  readonly context: ContextLike;
+}
+
+/** A leader has stopped for a reason of its own, such as its timeout. Its followers have their own limits, and go on. */
+interface GaveUp {
+  readonly kind: 'gave-up';
+  readonly error: unknown;
+}
+
+const valueOutcome = (value: unknown): Outcome => ({ kind: 'value', value });
+const failedOutcome = (error: unknown): Outcome => ({ kind: 'failed', error });
+
+function valueOf<T>(outcome: Outcome | GaveUp): T {
+  if (outcome.kind === 'value') return outcome.value as T;
+  throw outcome.error;
+}
+
+export class FlightCall<T> {
+  readonly #lockKey: string;
+  readonly #read: Locker;
+  readonly #write: Locker;
+  readonly #timeoutMs: number;
+  /** Whether the call waits for a quorum. The default timeout is meant for slow computations, and does not ask for that. */
+  readonly #ridesOutOutages: boolean;
+  readonly #beganBeforeClose: boolean;
+  /** Whether the call has waited, so that its first reading of the cache is out of date. */
+  #hasWaited = false;
+
+  constructor(
+    lock: RedisLock,
+    private readonly groups: Map<string, FlightGroup>,
+    private readonly request: FlightRequest<T>,
+  ) {
+    const { key, ttlMs, timeoutMs, context } = request;
+    this.#lockKey = key + LOCK_SUFFIX;
+    const { read, write } = lock.readWriteLock(this.#lockKey, { ttl: ttlMs, context });
+    this.#read = read.withoutRetryLimit();
+    this.#write = write.withoutRetryLimit();
+    this.#beganBeforeClose = !write.closing.aborted;
+    this.#timeoutMs = timeoutMs ?? DEFAULT_TIMEOUT_MS;
+    this.#ridesOutOutages = timeoutMs !== null || lock[OPTIONS].outageTimeoutMs < Infinity;
+  }
+
+  /** Obtains a value that the cache lacks. */
+  async run(): Promise<T> {
+    const { context, signal } = this.request;
+    const timeout = this.#ridesOutOutages ? this.#remainingMs() : 0;
+    const session = await this.#write.session({ context, signal, timeout });
+    let outcome = await this.#leadOrFollow(session);
+    while (outcome.kind === 'no-quorum' && this.#ridesOutOutages && this.#remainingMs() > 0) {
+      // Each call waits by itself, as those of a mutex do, so that its own `timeout` and `outage_timeout` apply.
+      const ended = await cancellable(this.#waitForWriter(session), signal);
+      if (ended !== null) return valueOf(ended);
+      outcome = await this.#leadOrFollow(session);
+    }
+    return valueOf(outcome);
+  }
+
+  async #leadOrFollow(session: Session): Promise<Outcome | GaveUp> {
+    const { key } = this.request;
+    if (!this.groups.has(key)) return await this.#lead(session, new FlightGroup(this.groups, key));
+    const wait = { keys: [this.#lockKey], kind: { name: 'flight' } };
+    const news = await traceWait(wait, () => this.#whileWaiting(session, () => this.#follow()));
+    return news.kind === 'promoted' ? await this.#lead(session, news.group) : news;
+  }
+
+  async #follow(): Promise<Outcome | Promotion> {
+    const { key, signal } = this.request;
+    const group = this.groups.get(key);
+    // The group may have ended during the search for a cycle.
+    if (group === undefined) return { kind: 'promoted', group: new FlightGroup(this.groups, key) };
+    const news = await group.follow(this.#remainingMs(), signal);
+    if (news.kind === 'cancelled') throw signal?.reason;
+    if (news.kind === 'timeout') throw this.#timeoutError();
+    return news;
+  }
+
+  /** Acts for the group. Once this has begun, the caller's signal ends only the call, and a computation goes on. */
+  async #lead(session: Session, group: FlightGroup): Promise<Outcome | GaveUp> {
+    const lead = async (): Promise<Outcome | GaveUp> => {
+      const turn = await this.#awaitTurn(session);
+      if (turn.kind === 'turn') return await this.#compute(session, group, turn.lease);
+      if (turn.kind === 'gave-up') group.promoteNext();
+      else group.finish(turn);
+      return turn;
+    };
+    return await cancellable(lead(), this.request.signal);
+  }
+
+  /** Acquires the write lock, unless another host stores the value first. It never throws. */
+  async #awaitTurn(session: Session): Promise<Outcome | GaveUp | { readonly kind: 'turn'; readonly lease: Lease }> {
+    const cached = this.#hasWaited ? await this.#readCache() : null;
+    if (cached !== null) return cached;
+    const renewal = { autoRenew: true, maxHold: this.request.maxHoldMs };
+    try {
+      const lease = await this.#write.tryAcquire(renewal);
+      if (lease !== null) return { kind: 'turn', lease };
+
+      const ended = await this.#waitForWriter(session);
+      if (ended !== null) return ended;
+      const acquire = (): Promise<Lease> => this.#write.acquire({ ...renewal, ...this.#waitLimits() });
+      return { kind: 'turn', lease: await this.#whileWaiting(session, acquire) };
+    } catch (error) {
+      return await this.#afterLockError(error);
+    }
+  }
+
+  /**
+   * Waits until nobody is computing, and reads the cache.
+   *
+   * @returns null if the value is still missing
+   */
+  async #waitForWriter(session: Session): Promise<Outcome | GaveUp | null> {
+    try {
+      const lease = await this.#whileWaiting(session, () => this.#read.acquire(this.#waitLimits()));
+      await lease.release();
+    } catch (error) {
+      return await this.#afterLockError(error);
+    }
+    return await this.#readCache();
+  }
+
+  /** @throws DEADLOCK instead of waiting, if the wait would never end */
+  async #whileWaiting<Result>(session: Session, wait: () => Promise<Result>): Promise<Result> {
+    const unregister = await registerWait(this.request.context, { session, lockKey: this.#lockKey });
+    this.#hasWaited = true;
+    try {
+      return await wait();
+    } finally {
+      unregister();
+    }
+  }
+
+  async #afterLockError(error: unknown): Promise<Outcome | GaveUp> {
+    const { context, signal } = this.request;
+    if (signal?.aborted === true) return { kind: 'gave-up', error: signal.reason };
+    // The value may have been stored although no release was seen, for example during an outage of the masters.
+    const cached = this.#hasWaited ? await this.#readCache() : null;
+    if (cached !== null) return cached;
+    if (isLockError(error, 'NO_QUORUM')) return { kind: 'no-quorum', error };
+    // A drain refuses this call, but may serve a follower that a holder is waiting for.
+    if (isLockError(error, 'NOT_OPENED')) return { kind: 'gave-up', error: this.#beganBeforeClose ? closedError(context) : error };
+    return isLockError(error, 'LOCK_TIMEOUT', 'CLOSED', 'DEADLOCK') ? { kind: 'gave-up', error } : failedOutcome(error);
+  }
+
+  /** @returns null if the value is missing */
+  async #readCache(): Promise<Outcome | null> {
+    try {
+      const cached = await this.request.get();
+      return isPresent(cached) ? valueOutcome(cached) : null;
+    } catch (error) {
+      return failedOutcome(error);
+    }
+  }
+
+  /** Runs the computation under the write lock, and passes its outcome on to the group. */
+  async #compute(session: Session, group: FlightGroup, lease: Lease): Promise<Outcome | GaveUp> {
+    const { signal } = this.request;
+    if (signal?.aborted === true) {
+      await lease.release();
+      group.promoteNext();
+      return { kind: 'gave-up', error: signal.reason };
+    }
+
+    let share = (outcome: Outcome): void => group.finish(outcome);
+    const freeGroup = (): void => void (share = onLockEnded(group, lease));
+    if (lease.signal.aborted) freeGroup();
+    const stopListening = onAbort(lease.signal, freeGroup);
+    const computed = new AbortController();
+    void verifyForFollowers(session, group, lease, computed.signal).catch(() => {});
+    const outcome = await this.#runCallback(lease);
+    computed.abort();
+    stopListening();
+    share(outcome);
+    return outcome;
+  }
+
+  async #runCallback(lease: Lease): Promise<Outcome> {
+    let computed = null as { readonly value: unknown } | null;
+    const callback = async (): Promise<unknown> => {
+      const unregister = registerComputation(lease);
+      try {
+        // Another host may have stored the value between our last read and the acquire.
+        computed = { value: (await this.request.get()) ?? (await this.request.compute(lease.signal)) };
+        return computed.value;
+      } finally {
+        unregister();
+      }
+    };
+    try {
+      return valueOutcome(await this.#write.runCallback(lease, callback));
+    } catch (error) {
+      // The lock only saves work, so a value counts even if the lock was lost meanwhile.
+      return computed === null ? failedOutcome(error) : valueOutcome(computed.value);
+    }
+  }
+
+  #waitLimits(): { readonly timeout: number; readonly signal: CancelSignal | null } {
+    return { timeout: this.#remainingMs(), signal: this.request.signal };
+  }
+
+  #remainingMs(): number {
+    return Math.max(0, Math.ceil(this.#timeoutMs - this.request.stopwatch.elapsedMs()));
+  }
+
+  #timeoutError(): Error {
+    const { key, context } = this.request;
+    const message = `Timed out waiting for another caller to compute ${quoteKey(key)}. The timeout was ${this.#timeoutMs} ms`;
+    return new ConflictException(traceIdOf(context), ErrorCode.LOCK_TIMEOUT, message)
+      .withDetails('key', this.#lockKey)
+      .withDetails('waitedMs', Math.round(this.request.stopwatch.elapsedMs()));
+  }
+}
+
+/**
+ * Frees the group from a computation whose lock has ended, because it may never return.
+ *
+ * @returns what to do with the outcome of the computation, if it does return
+ */
+function onLockEnded(group: FlightGroup, lease: Lease): (outcome: Outcome) => void {
+  if (isLockError(lease.error, 'CLOSED')) {
+    // Nobody can take over after `close`, so the computation remains the best hope of its followers.
+    group.stopAdmitting();
+    return (outcome) => group.finish(outcome);
+  }
+  const reply = group.replyToPresentFollowers();
+  group.promoteNext();
+  // A late value still serves the callers that had been waiting for it. A late error may only report the lost lock.
+  return (outcome) => (outcome.kind === 'value' ? reply(outcome) : undefined);
+}
+
+/**
+ * Followers send nothing to the masters, so a forced release would go unnoticed until the next renewal. The lock is therefore
+ * verified as often as that of a mutex for which local calls wait.
+ */
+async function verifyForFollowers(session: Session, group: FlightGroup, lease: Lease, computed: AbortSignal): Promise<void> {
+  while (lease.isValid()) {
+    await sleep(session.localQueues.verifyIntervalMs, computed);
+    if (group.hasFollowers) await lease.verify();
+  }
+}

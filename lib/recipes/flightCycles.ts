@@ -1,0 +1,85 @@
+/**
+ * Detects a flight that would wait for itself.
+ *
+ * A lock reports DEADLOCK if its own caller holds it. Flights need more, for two reasons. Most callers wait for another caller
+ * of their process, and never ask for the lock. And if the value `a` is built from `b`, and `b` from `a`, then two requests can
+ * each compute one and wait for the other, although neither is the other's caller.
+ *
+ * So each computation of this process records which flights it is waiting for, and a new wait must not close a cycle in that
+ * graph. A cycle that spans several processes cannot be seen, and ends with LOCK_TIMEOUT.
+ */
+import { InvalidStateException } from 'pip-services4-commons-node';
+import { traceIdOf, type ContextLike } from '../contract/Context';
+import { ErrorCode } from '../contract/ErrorCode';
+import { quoteKey } from '../contract/printable';
+import type { Lease } from '../lease/Lease';
+import type { LockNamespace } from '../lease/LeasePolicy';
+import { type CriticalSection, sectionsHolding } from '../reentrancy/criticalSections';
+import { holderChainOf, sharesLockNamespace } from '../reentrancy/holderChain';
+import { findAwaiters } from '../time/stackTrace';
+
+/** A call that waits for the computation under a lock key. */
+export interface FlightWait {
+  readonly session: LockNamespace;
+  readonly lockKey: string;
+}
+
+/** The running computations of all `singleFlight` functions, because two of them may use the same keys. */
+const waitsOfComputation = new Map<CriticalSection, Set<FlightWait>>();
+
+/**
+ * Lists the running callback of this lease as a computation.
+ *
+ * @returns a function that removes it from the list
+ */
+export function registerComputation(lease: Lease): () => void {
+  const section = sectionsHolding(lease.keys).find((candidate) => candidate.lease === lease);
+  if (section === undefined) return () => {};
+  waitsOfComputation.set(section, new Set());
+  return () => void waitsOfComputation.delete(section);
+}
+
+/**
+ * Records a wait for the computations that are awaiting the current call. The caller must await the result.
+ *
+ * @returns a function that removes the record
+ * @throws DEADLOCK if the wait could end only after one of those computations has
+ */
+export async function registerWait(context: ContextLike, wait: FlightWait): Promise<() => void> {
+  const callers = (await findAwaiters([...waitsOfComputation.keys()])).map(({ candidate }) => candidate);
+  const cycle = callers.length === 0 ? null : findCycle(wait, callers, new Set());
+  if (cycle !== null) throw cycleError(context, cycle);
+  const records = callers.flatMap((caller) => waitsOfComputation.get(caller) ?? []);
+  for (const waits of records) waits.add(wait);
+  return () => records.forEach((waits) => waits.delete(wait));
+}
+
+/** The lock keys that lead from a wait to one of the callers, or null if none do. */
+function findCycle(
+  wait: FlightWait,
+  callers: readonly CriticalSection[],
+  visited: Set<CriticalSection>,
+): readonly string[] | null {
+  const holder = sectionsHolding([wait.lockKey]).find((section) => blocks(section, wait));
+  if (holder === undefined || visited.has(holder)) return null;
+  if (callers.includes(holder)) return [wait.lockKey];
+  visited.add(holder);
+  for (const next of waitsOfComputation.get(holder) ?? []) {
+    const rest = findCycle(next, callers, visited);
+    if (rest !== null) return [wait.lockKey, ...rest];
+  }
+  return null;
+}
+
+/** A computation that has lost its lock keeps nobody waiting. */
+function blocks({ lease }: CriticalSection, { session }: FlightWait): boolean {
+  const holder = holderChainOf(lease);
+  return holder !== null && lease.isValid() && sharesLockNamespace(session, holder.session);
+}
+
+function cycleError(context: ContextLike, lockKeys: readonly string[]): Error {
+  const message =
+    `This flight would wait for itself: it needs ${lockKeys.map(quoteKey).join(', whose computation needs ')}, ` +
+    'whose computation is waiting for this call. If these are different values, give them different keys';
+  return new InvalidStateException(traceIdOf(context), ErrorCode.DEADLOCK, message).withDetails('key', lockKeys[0]);
+}
