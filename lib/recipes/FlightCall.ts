@@ -187,7 +187,8 @@ export class FlightCall<T> {
     if (cached !== null) return cached;
     if (isLockError(error, 'NO_QUORUM')) return { kind: 'no-quorum', error };
     // A drain refuses this call, but may serve a follower that a holder is waiting for.
-    if (isLockError(error, 'NOT_OPENED')) return { kind: 'gave-up', error: this.#beganBeforeClose ? closedError(context) : error };
+    if (isLockError(error, 'NOT_OPENED'))
+      return { kind: 'gave-up', error: this.#beganBeforeClose ? closedError(context) : error };
     return isLockError(error, 'LOCK_TIMEOUT', 'CLOSED', 'DEADLOCK') ? { kind: 'gave-up', error } : failedOutcome(error);
   }
 
@@ -281,7 +282,12 @@ function onLockEnded(group: FlightGroup, lease: Lease): (outcome: Outcome) => vo
  * Followers send nothing to the masters, so a forced release would go unnoticed until the next renewal. The lock is therefore
  * verified as often as that of a mutex for which local calls wait.
  */
-async function verifyForFollowers(session: Session, group: FlightGroup, lease: Lease, computed: AbortSignal): Promise<void> {
+async function verifyForFollowers(
+  session: Session,
+  group: FlightGroup,
+  lease: Lease,
+  computed: AbortSignal,
+): Promise<void> {
   while (lease.isValid()) {
     await sleep(session.localQueues.verifyIntervalMs, computed);
     if (group.hasFollowers) await lease.verify();

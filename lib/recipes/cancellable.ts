@@ -5,7 +5,10 @@ import { onAbort } from '../time/onAbort';
  * Rejects with the reason of the signal if that fires first. The result is connected directly to the `resolve` function, because
  * an async stack trace can follow that link. It would end at any other callback, such as those of `withTimeout`.
  */
-export function cancellable<Result>(result: Result | PromiseLike<Result>, signal: CancelSignal | null): Result | PromiseLike<Result> {
+export function cancellable<Result>(
+  result: Result | PromiseLike<Result>,
+  signal: CancelSignal | null,
+): Result | PromiseLike<Result> {
   return signal === null ? result : raceWithSignal(result, signal);
 }
 

@@ -6,6 +6,7 @@ import type { ConfigSource } from '../../../lib/contract/ConfigParams';
 import { urisOf, useCommand } from '../../integration/cli/command';
 import {
   addressesOf,
+  collectWarnings,
   existsOnAll,
   existsOnNone,
   GENEROUS_TIMEOUTS,
@@ -94,6 +95,18 @@ describe('The run marker of a job', () => {
 
         expect((await ended).output).to.equal('');
         expect(await existsOnNone(masters, MARKER)).to.equal(true);
+      });
+
+      it('causes no advice about a long TTL, which other locks still get', async () => {
+        const warnings: string[] = [];
+        const lock = await locks.open(config(masters), collectWarnings(warnings));
+        const advice = (): readonly string[] => warnings.filter((warning) => warning.includes('autoRenew'));
+        await oncePer(lock.mutex('job'), HOUR_MS, () => 42, { retry });
+        await oncePer(lock.readWriteLock('shared').read, HOUR_MS, () => 42, { retry });
+        expect(advice()).to.deep.equal([]);
+
+        await oncePer(lock.mutex('long', { ttl: HOUR_MS }), HOUR_MS, () => 42, { retry });
+        expect(advice()).to.have.lengthOf(1);
       });
     });
   }

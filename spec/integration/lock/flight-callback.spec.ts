@@ -17,7 +17,10 @@ describe('A flight', () => {
   const locks = useLocks();
   const masters = useMasters(3);
   const host = (): RedisLock =>
-    locks.create({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ttl: 2 * LONG, restart_guard: 2 * LONG } });
+    locks.create({
+      connections: addressesOf(masters),
+      options: { ...GENEROUS_TIMEOUTS, ttl: 2 * LONG, restart_guard: 2 * LONG },
+    });
   const untilQueued = (lock: RedisLock, key: string, count = 1): Promise<void> =>
     until(async () => (await lock.inspect(null, `${key}/flight`)).waiters.length >= count, 'the hosts are waiting');
 
@@ -99,7 +102,10 @@ describe('A flight', () => {
 
       it('finds no deadlock in shared dependencies, in calls that are not awaited, or under another prefix', async () => {
         const flight = singleFlight(host(), options());
-        const prefixed = locks.create({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, key_prefix: 'x:' } });
+        const prefixed = locks.create({
+          connections: addressesOf(masters),
+          options: { ...GENEROUS_TIMEOUTS, key_prefix: 'x:' },
+        });
         const row = (): Promise<string> => load(flight, 'row', () => nextTurn('row'));
         const pages = await Promise.all(Array.from({ length: 40 }, (_, page) => load(flight, `page/${page}`, row)));
         const { later } = await load(flight, 'a', async () => {
@@ -222,9 +228,12 @@ describe('A flight', () => {
       describe(isOpen ? 'of an open lock' : 'that began before the first call', () => {
         it('waits if the call has a timeout, and fails quickly if it has none, whichever call comes first', async () => {
           const flight = singleFlight(await prepare());
-          const call = (timeout: number | null): Promise<unknown> => codeOf(flight('key', { get: () => null, compute: () => 42, timeout }));
+          const call = (timeout: number | null): Promise<unknown> =>
+            codeOf(flight('key', { get: () => null, compute: () => 42, timeout }));
           const [quick, patient, quickToo, patientToo] = [call(null), call(LONG), call(null), call(LONG)];
-          expect(await promptly(Promise.all([quick, quickToo, call(null)]), 'the calls fail')).to.deep.equal(new Array(3).fill('NO_QUORUM'));
+          expect(await promptly(Promise.all([quick, quickToo, call(null)]), 'the calls fail')).to.deep.equal(
+            new Array(3).fill('NO_QUORUM'),
+          );
           await Promise.all(proxies.map((proxy) => proxy.accept()));
 
           expect(await Promise.all([patient, patientToo])).to.deep.equal([42, 42]);
