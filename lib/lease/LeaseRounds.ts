@@ -75,14 +75,10 @@ export class LeaseRounds {
 
   /** @param isShortening whether the holder means the lock to expire sooner than before */
   async extend(lease: LeaseInfo, quorumLock: QuorumLock, ttlMs: number, isShortening = false): Promise<ExtendResult> {
-    const { masterSet, observer } = this.session;
+    const { observer } = this.session;
     const maxReplacedMs = isShortening ? Math.max(ttlMs, quorumLock.longestTtlMs) : ttlMs;
-    const send = (): Promise<ExtendResult> => masterSet.rounds.extend(quorumLock, ttlMs, true, maxReplacedMs);
     this.#isExtending = true;
-    let extended = await send();
-    // The masters did reply, but this process was too busy to read the replies in time. That is no outage, so try again
-    // at once.
-    if (extended.kind === 'no-quorum' && hasLateVote(extended.masterVotes) && lease.isValid()) extended = await send();
+    const extended = await this.#extendWithRetry(quorumLock, ttlMs, maxReplacedMs, () => lease.isValid());
     this.#isExtending = false;
     if (extended.kind === 'no-quorum') this.#reportExtendFailure(lease.keys, extended.masterVotes);
     if (extended.kind === 'extended') {
@@ -90,6 +86,22 @@ export class LeaseRounds {
       for (const key of lease.keys) observer.emit({ kind: 'extended', context: this.context, key });
     }
     return extended;
+  }
+
+  /** Sends an extension, and sends it once more if it found no quorum although enough masters may be able to vote. */
+  async #extendWithRetry(
+    quorumLock: QuorumLock,
+    ttlMs: number,
+    maxReplacedMs: number,
+    isValid: () => boolean,
+  ): Promise<ExtendResult> {
+    const { rounds } = this.session.masterSet;
+    const first = await rounds.extend(quorumLock, ttlMs, isValid(), maxReplacedMs);
+    if (first.kind !== 'no-quorum' || !isValid()) return first;
+    // After a late vote, the masters did reply, but this process was too busy to read the replies in time.
+    const mayHaveQuorum =
+      hasLateVote(first.masterVotes) || rounds.repairWithoutQuorum(quorumLock, ttlMs, first.masterVotes);
+    return mayHaveQuorum ? rounds.extend(quorumLock, ttlMs, true, maxReplacedMs) : first;
   }
 
   /**
@@ -143,9 +155,9 @@ export class LeaseRounds {
     ttlMs: number,
     endMs: number,
   ): Promise<ReleaseOutcome> {
-    const { rounds } = this.session.masterSet;
+    const isValid = (): boolean => stopwatch.elapsedMs() < Math.min(validityMs, endMs);
     const retained = await withRoundCapacity(this.session.roundLimiter, () => {
-      const retaining = rounds.extend(quorumLock, ttlMs, stopwatch.elapsedMs() < validityMs);
+      const retaining = this.#extendWithRetry(quorumLock, ttlMs, Infinity, isValid);
       this.#unregister(lease);
       return retaining;
     });
@@ -153,7 +165,7 @@ export class LeaseRounds {
     // A minority of the masters may still have the key, which no lease would ever release.
     if (retained.kind === 'lost') this.#releaseLeftovers(quorumLock);
     else void this.#releaseIfUnconfirmed(quorumLock, ttlMs, retained);
-    return retainOutcome(retained, stopwatch.elapsedMs() >= Math.min(validityMs, endMs));
+    return retainOutcome(retained, !isValid());
   }
 
   /**

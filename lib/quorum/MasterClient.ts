@@ -169,7 +169,7 @@ export class MasterClient {
     if (!votes.counts(this.master) && votes.void(this.index)) this.#trackUnconfirmedRelease(quorumLock);
   }
 
-  /** Writes a lock that a quorum still holds to this master, in the background. The reply is not a vote. */
+  /** Writes a lock that is still valid to this master, in the background. The reply is not a vote. */
   repair(quorumLock: QuorumLock, ttlMs: number): void {
     const { keys, token } = quorumLock;
     const previousState = quorumLock.stateOn(this.index);

@@ -290,24 +290,45 @@ export class Rounds {
       return { kind: 'no-quorum', masterVotes: votes.masterVotes.map(asLateVote) };
     }
     // This wait needs no entry in `#inFlight`, which counts the round until its last vote.
-    void votes.waitForAll().then(() => this.#repair(quorumLock, validity, votes));
+    void votes.waitForAll().then(() => this.#repairAfterQuorum(quorumLock, validity, votes));
     return { kind: 'extended', validity, votes };
   }
 
   /**
    * After a successful extension, rewrites the lock to the masters that lacked it, so that it survives another failure.
    */
-  #repair(quorumLock: QuorumLock, { stopwatch, ttlMs, validityMs }: Validity, extension: Votes): void {
+  #repairAfterQuorum(quorumLock: QuorumLock, { stopwatch, ttlMs, validityMs }: Validity, extension: Votes): void {
     if (extension.count('taken') === 0) return;
     // After a release, a repair would leave an orphan. A later extension makes its own repairs, perhaps with a shorter
     // TTL.
     if (!quorumLock.isLatestExtension(extension)) return;
     // Once the validity has run out, the quorum may be gone, and a repair could revive a lost lock.
     if (stopwatch.elapsedMs() >= validityMs) return;
-    for (const [index, { vote }] of extension.masterVotes.entries()) {
-      const needsRepair = vote?.kind === 'taken' && quorumLock.stateOn(index) !== 'pending';
-      if (needsRepair) this.#clients[index]?.repair(quorumLock, ttlMs);
-    }
+    this.#repair(quorumLock, ttlMs, extension.masterVotes);
+  }
+
+  /**
+   * After an extension without a quorum, rewrites the lock to the masters that lacked it. A lock on A and B would
+   * otherwise expire when A goes down, although B and C can vote.
+   *
+   * The caller's lease must still be valid, so that nobody else holds the lock. The repair prolongs nothing: only the
+   * votes of a later extension do.
+   *
+   * @returns whether a repair was sent. An extension that is sent next runs after it
+   */
+  repairWithoutQuorum(quorumLock: QuorumLock, ttlMs: number, masterVotes: readonly MasterVote[]): boolean {
+    // If no master confirms the token, the lock may well have been released by force.
+    const isConfirmed = masterVotes.some(({ vote }) => vote?.kind === 'granted');
+    return isConfirmed && this.#repair(quorumLock, ttlMs, masterVotes);
+  }
+
+  /** Returns whether any master needed the repair. */
+  #repair(quorumLock: QuorumLock, ttlMs: number, masterVotes: readonly MasterVote[]): boolean {
+    const lacking = this.#clients.filter(
+      (_, index) => masterVotes[index]?.vote?.kind === 'taken' && quorumLock.stateOn(index) !== 'pending',
+    );
+    for (const client of lacking) client.repair(quorumLock, ttlMs);
+    return lacking.length > 0;
   }
 
   /**

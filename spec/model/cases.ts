@@ -63,6 +63,7 @@ const NO_RELEASES: Partial<Scenario> = { releases: false };
 const SHORT_TTL: Partial<Scenario> = { ...NO_RELEASES, ttl: 2 };
 const ORPHANS: Partial<Scenario> = { property: 'no orphans', clients: 1, recoverers: 2, ttl: 4 };
 const LOST_RELEASES: Partial<Scenario> = { ...ORPHANS, losesReleases: true, recoverers: 1, ttl: 3 };
+const REPAIRS: Partial<Scenario> = { extensions: 1, repairs: true };
 const TWO_LOSSES_AT_ONCE: Partial<Scenario> = { losses: 2, mayLoseSources: true };
 const ONE_PROPOSAL: Partial<FencingScenario> = { highestProposal: 1 };
 const FIRST_MASTER_ONLY: Partial<FencingScenario> = { usesFirstOnly: true, quorum: 1, losses: 0 };
@@ -74,6 +75,8 @@ export const SMALL_CASES: readonly Case[] = [
   locks('three masters, a data loss and a short TTL', null, { ttl: 2 }),
   locks('four masters, a data loss and a short TTL', null, { ...SHORT_TTL, masters: 4 }),
   locks('an extension, repair and two data losses', null, { clients: 1, extensions: 1, repairs: true, losses: 2 }),
+  locks('repairs without a quorum, and a contender', null, { ...SHORT_TTL, extensions: 2, repairs: true, losses: 0 }),
+  locks('a release after a repair without a quorum', null, { ...ORPHANS, ...REPAIRS, recoverers: 1, ttl: 2 }),
   locks('masters that restart from old snapshots', null, { ...NO_RELEASES, restoresSnapshots: true }),
   locks('an extension while masters restart with old data', null, {
     ...SHORT_TTL,

@@ -79,6 +79,14 @@ export class ClientSteps {
         if (this.scenario.repairs) this.#sendRepair(next, c);
       });
     }
+    const denied = state.countCommands(c, Command.extend, CommandStatus.denied);
+    const mayRepair = this.scenario.repairs && state.client(c, ClientField.validity) > 0 && granted > 0 && denied > 0;
+    if (mayRepair) {
+      add(`c${c} finds no quorum for its extension, and repairs`, (next) => {
+        next.setClient(c, ClientField.extension, Extension.none);
+        this.#sendRepair(next, c);
+      });
+    }
     add(`c${c} gives up its extension`, (next) => next.setClient(c, ClientField.extension, Extension.none));
   }
 
@@ -88,10 +96,8 @@ export class ClientSteps {
     if (state.isSent(m, c, Command.acquire)) {
       if (this.masters.isAdopter(c)) add(`m${m} runs the adoption of c${c}`, (next) => this.masters.adopt(next, m, c));
       else add(`m${m} runs the acquire of c${c}`, (next) => this.masters.acquire(next, m, c));
-    } else if (state.isSent(m, c, Command.extend)) {
-      add(`m${m} runs the extension of c${c}`, (next) => this.masters.extend(next, m, c));
-    } else if (state.isSent(m, c, Command.repair)) {
-      add(`m${m} runs the repair of c${c}`, (next) => this.masters.repair(next, m, c));
+    } else if (state.isSent(m, c, Command.extend) || state.isSent(m, c, Command.repair)) {
+      this.#runExtensionOrRepair(state, m, c, add);
     } else if (release === ReleaseStatus.sent) {
       add(`m${m} runs the release of c${c}`, (next) => this.masters.release(next, m, c));
       if (this.scenario.losesReleases) {
@@ -99,6 +105,16 @@ export class ClientSteps {
       }
     } else if (release === ReleaseStatus.failed && state.isAdmitted(m)) {
       add(`m${m} runs the retried release of c${c}`, (next) => this.masters.retryRelease(next, m, c));
+    }
+  }
+
+  /** An extension usually runs after the repair that preceded it, but overtakes one that has to be resent. */
+  #runExtensionOrRepair(state: LockState, m: number, c: number, add: Add): void {
+    if (state.isSent(m, c, Command.extend)) {
+      add(`m${m} runs the extension of c${c}`, (next) => this.masters.extend(next, m, c));
+    }
+    if (state.isSent(m, c, Command.repair)) {
+      add(`m${m} runs the repair of c${c}`, (next) => this.masters.repair(next, m, c));
     }
   }
 

@@ -16,7 +16,10 @@ export interface Scenario {
   readonly ttl: number;
   /** How many times each holder extends its lock. */
   readonly extensions: number;
-  /** Whether a holder rewrites its lock to the masters on which an extension did not find it. */
+  /**
+   * Whether a holder rewrites its lock to the masters on which an extension did not find it. It does so after a quorum,
+   * and also without one if its lock is valid and some master has confirmed it.
+   */
   readonly repairs: boolean;
   /** The first client hands its lock over, and this many of the following clients try to adopt it. */
   readonly adopters: number;

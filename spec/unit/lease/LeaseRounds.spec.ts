@@ -76,7 +76,7 @@ describe('Concurrent calls on many leases', () => {
       const votes = new Votes([], 0, grantVerdict);
       return { kind: 'extended', validity: { stopwatch, ttlMs: TTL_MS, validityMs: TTL_MS }, votes };
     };
-    const rounds = { extend, validityMs: (ttlMs: number) => ttlMs };
+    const rounds = { extend, repairWithoutQuorum: () => false, validityMs: (ttlMs: number) => ttlMs };
     session = {
       ...{
         roundLimiter: new RoundLimiter(CAPACITY),
@@ -184,7 +184,7 @@ describe('A release with keepFor that the masters have not confirmed', () => {
     const clock = useFakeTimers();
     try {
       const extend = async (): Promise<unknown> => ({ kind: 'no-quorum', masterVotes: [] });
-      const rounds = { extend, validityMs: (ttlMs: number) => ttlMs };
+      const rounds = { extend, repairWithoutQuorum: () => false, validityMs: (ttlMs: number) => ttlMs };
       const session = {
         ...{ masterSet: { masters: [], rounds }, localQueues: new LocalQueues(), isClosed: false },
         ...{ roundLimiter: new RoundLimiter(1) },

@@ -279,8 +279,8 @@ describe('An extension', () => {
     expect(masters.map((master) => master.orphans)).to.eql([orphans, orphans, orphans]);
   });
 
-  it('that lacked a quorum still lengthens the time for which an orphaned lock is tracked', async () => {
-    const { quorumLock, validity } = await grantBy(3);
+  /** The lease of a grant. It repairs masters after an extension without a quorum, because only it knows its validity. */
+  function leaseOf({ quorumLock, validity }: GrantedAttempt): Lease {
     const session = {
       ...{
         masterSet: { masters, rounds, labelOf: String },
@@ -288,13 +288,54 @@ describe('An extension', () => {
         localQueues: new LocalQueues(),
       },
       ...{ extendFailureTimes: new Map(), observer: { emit: () => {} }, unregisterLease: () => {} },
+      renewer: { has: () => false },
       validityMs: (_: unknown, ttlMs: number) => rounds.validityMs(ttlMs),
     } as unknown as LeaseSession;
-    const lease = new Lease(
-      ['key'],
-      { quorumLock, validity, fencingToken: null },
-      new LeaseRounds(session, null, null),
-    );
+    return new Lease(['key'], { quorumLock, validity, fencingToken: null }, new LeaseRounds(session, null, null));
+  }
+
+  for (const states of sequencesOf(['holds', 'gone', 'another', 'unavailable'] as const, 3)) {
+    const count = (...kinds: readonly string[]): number => states.filter((state) => kinds.includes(state)).length;
+    const survives = count('holds') > 0 && count('holds', 'gone') >= 2 && count('gone', 'another') < 2;
+
+    it(`of a valid lease ${survives ? 'succeeds' : 'fails'} with masters in the states ${states.join(', ')}`, async () => {
+      const lease = leaseOf(await grantBy(3));
+      for (const [index, state] of states.entries()) {
+        if (state === 'gone') masterAt(index).tokens.clear();
+        if (state === 'another') masterAt(index).tokens.set('key', 'theirs');
+        if (state === 'unavailable') masterAt(index).state = 'unavailable';
+      }
+      const [{ status }] = await Promise.allSettled([lease.extend(LONGER_MS)]);
+
+      expect(status).to.equal(survives ? 'fulfilled' : 'rejected');
+      if (count('holds') === 0 || count('gone', 'another') >= 2) expect(commands().flat()).not.to.include('acquire');
+      await lease.release();
+    });
+  }
+
+  for (const [how, end] of [
+    ['expired', (): unknown => (nowMs += TTL_MS)],
+    ['been released', (lease: Lease): unknown => lease.release()],
+  ] as const) {
+    it(`without a quorum repairs nothing if its lease has ${how} during the round`, async () => {
+      const lease = leaseOf(await grantBy(3));
+      masterAt(0).state = 'unavailable';
+      masterAt(1).state = 'late';
+      masterAt(2).tokens.clear();
+      const extending = lease.extend(LONGER_MS).catch(() => {});
+      await flushPromises();
+      end(lease);
+      masterAt(1).sendReplies();
+      await extending;
+
+      expect(commands().flat()).to.include('extend').and.not.to.include('acquire');
+    });
+  }
+
+  it('that lacked a quorum still lengthens the time for which an orphaned lock is tracked', async () => {
+    const grant = await grantBy(3);
+    const { quorumLock } = grant;
+    const lease = leaseOf(grant);
     for (const lost of [1, 2]) masterAt(lost).state = 'unavailable';
     await lease.extend(LONGER_MS).catch(() => {});
     for (const master of masters) master.state = 'unavailable';
