@@ -22,6 +22,8 @@ export class Client {
   #opening = Promise.resolve();
   /** The number of leases that this client has been granted. */
   grantCount = 0;
+  /** How often this client has closed its lock. */
+  closeCount = 0;
   /** The latest failed call and its error, for violation messages. */
   lastFailure = 'nothing';
   /**
@@ -53,7 +55,7 @@ export class Client {
   }
 
   open(): void {
-    this.#call('open', OPEN_MS, async () => {
+    this.call({ name: 'open', maxMs: OPEN_MS }, async () => {
       await this.lock.open(this.name);
       this.isOpen = true;
     });
@@ -64,7 +66,8 @@ export class Client {
     this.isOpen = false;
     for (const held of this.leases) held.isGivenUp = true;
     this.leases = [];
-    this.#call('close', 4 * NODE_TIMEOUT_MS, async () => {
+    this.closeCount += 1;
+    this.call({ name: 'close', maxMs: 4 * NODE_TIMEOUT_MS }, async () => {
       await this.lock.close(this.name);
       this.#abandonTokens();
     });
@@ -91,14 +94,15 @@ export class Client {
       const lease = await this.lock.acquireLease(this.name, ownKeys, ttlMs, options);
       this.#hold(lease, { ...request, keys, requestedMs }, false);
     };
-    this.#call(name, maxMs, acquire, timeoutMs > 0 ? keys : null, lockKind);
+    const isWaiting = timeoutMs > 0;
+    this.call({ name, maxMs, waitsFor: isWaiting ? keys : null, lockKind, isCancellable: isWaiting }, acquire);
   }
 
   release(held: HeldLease): void {
     this.#giveUp(held);
     const calledMs = this.environment.nowMs;
     const untilMs = calledMs + held.lease.remaining();
-    this.#call(`release ${held.keys.join()}`, 3 * NODE_TIMEOUT_MS, async () => {
+    this.call({ name: `release ${held.keys.join()}`, maxMs: 3 * NODE_TIMEOUT_MS }, async () => {
       const outcome = await held.lease.release();
       this.observer.onReleased(held, outcome, this.environment.nowMs < untilMs - NODE_TIMEOUT_MS, calledMs);
     });
@@ -109,7 +113,7 @@ export class Client {
     this.#giveUp(held);
     this.observer.onHandedOver(held);
     const calledMs = this.environment.nowMs;
-    this.#call(`release ${held.keys.join()} later`, 4 * NODE_TIMEOUT_MS, async () => {
+    this.call({ name: `release ${held.keys.join()} later`, maxMs: 4 * NODE_TIMEOUT_MS }, async () => {
       const { kind } = await held.lease.release({ keepFor: keepMs });
       if (kind === 'kept') this.observer.onRetained(held, calledMs, keepMs);
     });
@@ -118,7 +122,7 @@ export class Client {
   extend(held: HeldLease, ttlMs: number): void {
     held.isExtended = true;
     const observer = this.observer.onExtending(held);
-    this.#call(`extend ${held.keys.join()}`, 4 * NODE_TIMEOUT_MS, async () => {
+    this.call({ name: `extend ${held.keys.join()}`, maxMs: 4 * NODE_TIMEOUT_MS }, async () => {
       await held.lease.extend(ttlMs).then(
         () => observer.onExtended(),
         (error: unknown) => {
@@ -142,7 +146,8 @@ export class Client {
   }
 
   adopt(handover: LeaseHandover, { requestedKeys: keys, requestedMs, ttlMs, isRenewed, lockKind }: HeldLease): void {
-    this.#call(`adopt ${keys.join()}`, (this.isOpen ? 0 : OPEN_MS) + 4 * NODE_TIMEOUT_MS, async () => {
+    const maxMs = (this.isOpen ? 0 : OPEN_MS) + 4 * NODE_TIMEOUT_MS;
+    this.call({ name: `adopt ${keys.join()}`, maxMs }, async () => {
       // During a rolling restart, the lease may arrive before the new process has opened its lock.
       if (!this.isOpen) await this.#opening;
       try {
@@ -199,17 +204,23 @@ export class Client {
     }
   }
 
-  #call(
-    name: string,
-    maxMs: number,
-    work: (cancel: AbortController) => Promise<void>,
-    waitsFor: readonly string[] | null = null,
-    lockKind: LockKind = 'exclusive',
-  ): void {
+  /** Runs a call of the library, under the eyes of the checkers. */
+  call(description: CallDescription, work: (cancel: AbortController) => Promise<void>): void {
+    const { name, maxMs, waitsFor = null, lockKind = 'exclusive', isCancellable = false } = description;
     const { nowMs: startedMs } = this.environment;
     const { stalledMs } = this.process;
     const cancel = new AbortController();
-    const call: PendingCall = { client: this, name, waitsFor, lockKind, maxMs, cancel, startedMs, stalledMs };
+    const call: PendingCall = {
+      client: this,
+      name,
+      waitsFor,
+      lockKind,
+      maxMs,
+      isCancellable,
+      cancel,
+      startedMs,
+      stalledMs,
+    };
     this.calls.add(call);
     this.lastCall = work(cancel)
       .catch((error: unknown) => {
@@ -228,10 +239,10 @@ export interface ClientIdentity {
   readonly masters: MasterSet;
 }
 
-const NODE_TIMEOUT_MS = 500;
+export const NODE_TIMEOUT_MS = 500;
 
 /** The time limit for `open`, which may have to wait for an earlier `close`. */
-const OPEN_MS = 2000 + 6 * NODE_TIMEOUT_MS;
+export const OPEN_MS = 2000 + 6 * NODE_TIMEOUT_MS;
 
 /** A granted lease, with what the checkers need to know about it. */
 export interface HeldLease {
@@ -266,8 +277,13 @@ export interface PendingCall {
   readonly stalledMs: number;
   /** The time limit for the call, not counting stalls of the process. */
   readonly maxMs: number;
+  /** Whether the call listens to `cancel`. */
+  readonly isCancellable: boolean;
   readonly cancel: AbortController;
 }
+
+type CallDescription = Pick<PendingCall, 'name' | 'maxMs'> &
+  Partial<Pick<PendingCall, 'waitsFor' | 'lockKind' | 'isCancellable'>>;
 
 /** Receives the result of every call that a client makes. */
 export interface ClientObserver {

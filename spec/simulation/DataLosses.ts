@@ -16,19 +16,27 @@ export class DataLosses {
   readonly #losingData = new Set<SimulatedServer>();
   /** When each master last lost its data. */
   readonly #lostMs = new Map<SimulatedServer, number>();
+  /** The masters that have lost data, and had not been admitted again at the time of the latest fault. */
+  readonly #lackingData = new Set<SimulatedServer>();
+  /** When the last cut of any link ends. */
+  #cutUntilMs = 0;
 
   constructor(private readonly system: SimulatedSystem) {}
 
   flush(server: SimulatedServer): void {
     if (!this.mayLoseData(server)) return;
+    this.#recordFailure(server, true);
     server.flush();
     this.#lostMs.set(server, this.system.environment.nowMs);
   }
 
   restart(server: SimulatedServer, step: Extract<MasterFault, { readonly kind: 'restart' }>): void {
     const { environment, checker, mainMembership, cluster } = this.system;
-    const isLoss = step.data === 'lost' || (step.data === 'snapshot' && this.#isPristineInSnapshot(server));
-    const data = !isLoss || this.mayLoseData(server) ? step.data : 'kept';
+    const isTooOld = server.hasAppendOnlyFile && environment.nowMs - server.savedMs > MAX_APPEND_LAG_MS;
+    const wanted = step.data === 'snapshot' && isTooOld ? 'kept' : step.data;
+    const isLoss = wanted === 'lost' || (wanted === 'snapshot' && this.#isPristineInSnapshot(server));
+    const data = !isLoss || this.mayLoseData(server) ? wanted : 'kept';
+    this.#recordFailure(server, data !== 'kept');
     server.crash();
     if (isLoss && data !== 'kept') this.#losingData.add(server);
     environment.schedule(environment.nowMs + step.ms, () => {
@@ -39,6 +47,25 @@ export class DataLosses {
       }
       if (cluster === null && environment.random.next() < GUEST_PROBABILITY) this.#startGuest(server);
     });
+  }
+
+  /** Records that a link is cut for this time. A master that lacks data may then find too few sources. */
+  onCut(forMs: number): void {
+    this.#cutUntilMs = Math.max(this.#cutUntilMs, this.system.environment.nowMs + forMs);
+    this.#recordFailure(null, false);
+  }
+
+  /** Notes in `Conditions` whether a fault makes two failures coincide, one of which is a loss of data. */
+  #recordFailure(failing: SimulatedServer | null, isLoss: boolean): void {
+    const { environment, masterSets, checker } = this.system;
+    const failed = new Set(failing === null ? [] : [failing]);
+    for (const set of masterSets) {
+      for (const voter of set.voters) if (!voter.server.isUp || !set.isAdmitted(voter)) failed.add(voter.server);
+    }
+    for (const server of this.#lackingData) if (!failed.has(server)) this.#lackingData.delete(server);
+    if (isLoss && failing !== null) this.#lackingData.add(failing);
+    const failures = failed.size + Number(this.#cutUntilMs > environment.nowMs);
+    if (this.#lackingData.size > 0 && failures > 1) checker.conditions.doubleFailureMs = environment.nowMs;
   }
 
   /**
@@ -96,7 +123,9 @@ export class DataLosses {
   /** An empty quorum is indistinguishable from a new deployment, so fewer masters than that may be empty at once. */
   #mayLoseDataOf(set: MasterSet, server: SimulatedServer): boolean {
     const pristine = set.voters.filter((voter) => {
-      return voter.server === server || this.#losingData.has(voter.server) || set.isPristine(voter);
+      // A spare server has no trace of this application until it has been admitted.
+      const isUnused = this.system.servers.isSpare(voter.server) && !set.isAdmitted(voter);
+      return isUnused || voter.server === server || this.#losingData.has(voter.server) || set.isPristine(voter);
     });
     return pristine.length < set.quorum;
   }
@@ -106,6 +135,9 @@ export class DataLosses {
 function votersOn({ voters }: MasterSet, server: SimulatedServer): readonly Voter[] {
   return voters.filter((voter) => voter.server === server);
 }
+
+/** With `appendfsync everysec`, a crash loses at most the writes of this time. */
+const MAX_APPEND_LAG_MS = 2000;
 
 /** The time within which a holder must learn that its only master has lost its data. */
 const NOTICE_MS = 2000;

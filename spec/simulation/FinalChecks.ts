@@ -1,4 +1,4 @@
-import type { Client } from './Client';
+import { type Client, OPEN_MS } from './Client';
 import type { Machine } from './environment/Machine';
 import { runJob } from './runJob';
 import { PLAIN } from './schedule/Application';
@@ -14,7 +14,13 @@ export class FinalChecks {
   run(): void {
     const { checker, clients } = this.system;
     this.#endFaults();
+    this.#electEachCandidate();
     this.#inEach((client) => client.finish());
+    // `CallChecker` reports a call that takes too long.
+    this.system.advanceUntil(
+      () => clients.every(({ process, calls }) => !process.isAlive || calls.size === 0),
+      MAX_CALL_MS,
+    );
     this.system.advance(CLEANUP_MS);
     checker.remainingLocks.checkOrphans(new Set(clients.flatMap(({ abandonedTokens }) => [...abandonedTokens])));
     this.#recoverMasters();
@@ -25,6 +31,7 @@ export class FinalChecks {
     }
     this.#inEach((client) => client.close());
     this.system.advance(CLOSING_MS);
+    this.system.advanceUntil(() => !checker.remainingLocks.hasLocks, this.system.guardMs);
     checker.remainingLocks.checkLocksExpired();
     checker.foreignData.check();
   }
@@ -40,10 +47,29 @@ export class FinalChecks {
     for (const { process } of clients) process.resume();
     if (cluster === null) return;
     for (const node of cluster.nodes) node.isIsolated = false;
-    for (let remainingMs = SETTLING_MS; remainingMs > 0 && !cluster.isSettled; remainingMs -= SETTLING_STEP_MS) {
-      this.system.advance(SETTLING_STEP_MS);
+    if (!this.system.advanceUntil(() => cluster.isSettled, SETTLING_MS)) {
+      throw new Error('the simulated cluster did not converge');
     }
-    if (!cluster.isSettled) throw new Error('the simulated cluster did not converge');
+  }
+
+  /** Requires that a leader is elected, and stops it, until no campaign is left. So each campaign must still work. */
+  #electEachCandidate(): void {
+    const { recipes, checker, guardMs } = this.system;
+    const isDecided = (): boolean =>
+      recipes.candidates.length === 0 || recipes.candidates.some(({ isLeading }) => isLeading);
+    // The masters may need a quarantine, and after a change of masters the previous membership has to expire first.
+    const maxMs = 2 * guardMs + CLOCK_ERROR_MS;
+    while (recipes.candidates.length > 0) {
+      const isElected = this.system.advanceUntil(isDecided, maxMs);
+      if (!isElected && !checker.conditions.mayHaveTwoHolders) {
+        checker.violations.add('no leader', `nobody leads ${maxMs} ms after the faults have ended`);
+      }
+      for (const { client, cancel, isLeading } of recipes.candidates) {
+        if (isLeading || !isElected)
+          this.system.environment.runIn(client.process, () => cancel.abort(new Error('cancelled')));
+      }
+      this.system.advance(ATTEMPT_MS);
+    }
   }
 
   /**
@@ -55,12 +81,38 @@ export class FinalChecks {
     this.#inEach((client) => {
       if (!client.isOpen) client.open();
     });
-    this.system.advance(OPENING_MS);
+    this.#awaitOpening();
     this.#inEach(({ lock }) => void lock.tryAcquireLock('end', 'c', 10).catch(() => {}));
+    this.system.advance(ATTEMPT_MS);
     if (this.system.clients.every(({ process }) => process.isAlive))
-      this.system.advance(this.system.guardMs + ATTEMPT_MS);
+      this.system.advanceUntil(() => this.#hasRecovered(), this.system.guardMs);
     // The first job may exit before it has recorded the start of a quarantine, so allow for one more.
     else this.#runJobs(JOB_INTERVAL_MS + this.system.guardMs + CLOCK_ERROR_MS);
+  }
+
+  /**
+   * Whether there is nothing left to wait for. Most schedules get there long before a restart guard has passed, and
+   * simulating the heartbeats of the remaining time would take a quarter of the soak.
+   */
+  #hasRecovered(): boolean {
+    const { checker, masterSets, clients } = this.system;
+    // Other memberships may have to expire first.
+    if (checker.conditions.hasSeveralSets || checker.remainingLocks.hasLocks) return false;
+    const areAdmitted = masterSets.every((set) =>
+      set.voters.every((voter) => set.isAdmitted(voter) && !set.isSuperseded(voter)),
+    );
+    const isReady = ({ process, lock }: Client): boolean =>
+      !process.isAlive ||
+      this.system.environment.readIn(process, () => lock.getStatus().masters.every(({ state }) => state === 'ready'));
+    return areAdmitted && clients.every(isReady);
+  }
+
+  #awaitOpening(): void {
+    this.system.advance(OPENING_MS);
+    this.system.advanceUntil(
+      () => this.system.clients.every(({ process, isOpen }) => isOpen || !process.isAlive),
+      OPEN_MS,
+    );
   }
 
   /**
@@ -71,12 +123,12 @@ export class FinalChecks {
     const { clients } = this.system;
     const exited = [...clients.keys()].filter((index) => clients[index]?.process.isAlive === false);
     const job = { key: 'c', workMs: 10, keepMs: 0 };
-    for (let remainingMs = forMs; remainingMs > 0; remainingMs -= JOB_INTERVAL_MS) {
+    for (let remainingMs = forMs; remainingMs > 0 && !this.#hasRecovered(); remainingMs -= JOB_INTERVAL_MS) {
       for (const index of exited) this.system.startClient(index, undefined, (client) => void runJob(client, job));
       this.system.advance(JOB_INTERVAL_MS);
     }
     for (const index of exited) this.system.startClient(index);
-    this.system.advance(OPENING_MS);
+    this.#awaitOpening();
   }
 
   #acquireEachKey(client: Client): void {
@@ -86,7 +138,7 @@ export class FinalChecks {
       const options = { isRenewed: false, isFenced: isGuarded, heldMs: 0 };
       const request = { keys: [key], ttlMs: 1000, timeoutMs: ATTEMPT_MS, ...options };
       environment.runIn(client.process, () => client.acquire(request));
-      this.system.advance(3 * ATTEMPT_MS);
+      this.system.advanceUntil(() => client.grantCount > before && client.calls.size === 0, 3 * ATTEMPT_MS);
       if (client.grantCount > before) continue;
       checker.violations.add('blocked key', `${client.name} cannot acquire ${key}; ${client.lastFailure}`);
     }
@@ -150,7 +202,9 @@ export class FinalChecks {
 
 /** The time allowed for the nodes of a cluster to converge. */
 const SETTLING_MS = 120_000;
-const SETTLING_STEP_MS = 500;
+
+/** Longer than the time limit of any call. */
+const MAX_CALL_MS = 60_000;
 
 /** The time allowed for clients to reconnect and delete orphaned locks. */
 const CLEANUP_MS = 10_000;

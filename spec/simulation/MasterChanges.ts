@@ -1,6 +1,7 @@
 import type { DataLosses } from './DataLosses';
 import { FIRST_EXTRA, masterNumber, PLAIN } from './schedule/Application';
 import type { MasterChange } from './schedule/Schedule';
+import type { SimulatedServer } from './server/SimulatedServer';
 import type { SimulatedSystem } from './SimulatedSystem';
 
 /** Plays the operator: adds, removes and replaces masters of the main membership, fails masters over, and moves their names. */
@@ -22,6 +23,7 @@ export class MasterChanges {
     this.system.checker.conditions.isFaultFree = false;
     if (step.kind === 'replace-server') return this.#replaceServer(step);
     if (step.kind === 'move-name') return this.#moveName(step);
+    if (step.kind === 'move-all-names') return this.#moveAllNames();
     // Finish the previous rolling restart first, so that at most two memberships are in use at once.
     for (const client of this.#waiting) this.#restart(client);
     const { mainMembership, clients, environment } = this.system;
@@ -83,8 +85,8 @@ export class MasterChanges {
     });
   }
 
-  #moveName({ master, server: target }: NameMove): void {
-    const { servers } = this.system;
+  #moveName({ master, server: target, stopsAfterMs }: NameMove): void {
+    const { servers, environment } = this.system;
     const number = masterNumber(master, this.masters);
     const [current, previous] = servers.behind(number);
     if (current === undefined || !this.#mayMoveName(number)) return;
@@ -93,8 +95,36 @@ export class MasterChanges {
       return;
     }
     if (!this.losses.mayLoseData(current)) return;
-    const data = target === 'clone' ? current.keyspace.snapshot() : new Map<string, never>();
-    servers.exchange(number, true).takeOverFrom(current, data, false);
+    if (target === 'used') {
+      if (!servers.hasSpare(number)) return;
+      this.#moveToSpare(number);
+    } else {
+      const data = target === 'clone' ? current.keyspace.snapshot() : new Map<string, never>();
+      servers.exchange(number, true).takeOverFrom(current, data, false);
+    }
+    if (stopsAfterMs !== undefined) environment.schedule(environment.nowMs + stopsAfterMs, () => retire(current));
+  }
+
+  /**
+   * A process that starts after all names have moved cannot tell the servers from a new installation. So the move takes
+   * place only while every client is running, and they get the time to record the loss before the next step.
+   */
+  #moveAllNames(): void {
+    const { servers, mainMembership, clients } = this.system;
+    const areRunning = clients.every(({ isOpen, process }) => isOpen && process.isAlive && !process.isStalled);
+    if (!areRunning || !mainMembership.every((number) => servers.hasSpare(number))) return;
+    for (const number of mainMembership) {
+      retire(servers.at(number));
+      this.#moveToSpare(number);
+    }
+    this.system.advance(RECONNECT_MS);
+  }
+
+  #moveToSpare(number: number): void {
+    const { servers, environment } = this.system;
+    const spare = servers.moveToSpare(number);
+    spare.tookOverMs = environment.nowMs;
+    spare.mayRecover = true;
   }
 
   /** Whether the protocol tolerates a second running server behind this name. See docs/guarantees.md. */
@@ -109,8 +139,16 @@ export class MasterChanges {
   }
 }
 
+/** Shuts a server down for good. Its locks are deleted, so that the checkers do not count them. */
+function retire(server: SimulatedServer): void {
+  server.crash();
+  server.flush();
+}
+
 type NameMove = Extract<MasterChange, { readonly kind: 'move-name' }>;
 type ServerReplacement = Extract<MasterChange, { readonly kind: 'replace-server' }>;
-type MembershipChange = Exclude<MasterChange, ServerReplacement | NameMove>;
+type MembershipChange = Exclude<MasterChange, ServerReplacement | NameMove | { readonly kind: 'move-all-names' }>;
 
 const MAX_MASTERS = 5;
+
+const RECONNECT_MS = 2500;

@@ -7,6 +7,7 @@ import { Environment } from './environment/Environment';
 import { Machine } from './environment/Machine';
 import type { SimulatedProcess } from './environment/SimulatedProcess';
 import { Network } from './network/Network';
+import { RecipeCalls } from './RecipeCalls';
 import { canAdopt, FIRST_EXTRA, PLAIN, type Application } from './schedule/Application';
 import { GUARD_MS, type Schedule } from './schedule/Schedule';
 import { MasterSet, type MasterHandle } from './server/MasterSet';
@@ -26,6 +27,7 @@ export class SimulatedSystem {
   readonly network: Network;
   readonly clients: Client[] = [];
   readonly checker: Checker;
+  readonly recipes: RecipeCalls;
   /** Whether the restart guard is on. */
   readonly isGuarded: boolean;
   /** The masters of every application that has been started, by key prefix and addresses. */
@@ -47,6 +49,7 @@ export class SimulatedSystem {
       // An extra master joins masters that are already in use, so it copies their locks.
       server.mayRecover = parseMasterNumber(name) >= FIRST_EXTRA;
       server.hasReplica = schedule.lacksReplicas !== true;
+      server.hasAppendOnlyFile = schedule.hasAppendOnlyFiles === true;
       return server;
     });
     this.mainMembership = Array.from({ length: schedule.masters }, (_, number) => number);
@@ -54,6 +57,7 @@ export class SimulatedSystem {
     this.cluster = schedule.cluster === undefined ? null : new Cluster(environment, this.servers, schedule.cluster);
     this.network = new Network(environment, this.servers, (process, server) => this.#latencyMs(process, server));
     this.checker = new Checker(environment, this.servers, this.network, this.clients, schedule.isStrict ?? false);
+    this.recipes = new RecipeCalls(environment, this.checker);
     if (schedule.hasQueues === true) this.checker.checkQueues(this.network);
     // With overlapping memberships, an application may have to wait for the restart guard even without a fault.
     const haveOneMembership = schedule.applications?.every(({ masters }) => masters === null) ?? true;
@@ -74,7 +78,13 @@ export class SimulatedSystem {
 
   /** Advances the virtual time, and runs the checkers after every event. */
   advance(byMs: number): void {
-    this.environment.runUntil(this.environment.nowMs + byMs, () => this.checker.afterEvent());
+    this.environment.runUntil(this.environment.nowMs + byMs, (isInProcess) => this.checker.afterEvent(isInProcess));
+  }
+
+  /** Advances the virtual time until a condition holds, but by no more than `maxMs`. Returns whether it holds. */
+  advanceUntil(condition: () => boolean, maxMs: number): boolean {
+    for (let remainingMs = maxMs; remainingMs > 0 && !condition(); remainingMs -= POLL_MS) this.advance(POLL_MS);
+    return condition();
   }
 
   /** The application with this number. The number wraps around, so that any step is valid in any schedule. */
@@ -216,7 +226,7 @@ export class SimulatedSystem {
 }
 
 /** The time that a process gets to close its lock before it is killed. */
-const TERMINATION_MS = 1000;
+export const TERMINATION_MS = 1000;
 
 /** Enough for a client to connect to all masters. */
 export const OPENING_MS = 600;
@@ -226,5 +236,7 @@ const CLUSTER_FAILOVER_GRACE_MS = 15_000;
 
 /** Above this latency, the shortest TTLs may expire during a round even without a fault. */
 const MAX_FAULT_FREE_LATENCY_MS = 1;
+
+const POLL_MS = 500;
 
 const GUEST = 'guest';

@@ -4,6 +4,7 @@ import { FinalChecks } from './FinalChecks';
 import { checkThatPromisesSettle } from './environment/Environment';
 import { useEnvironment } from './environment/globals';
 import { useNetwork } from './network/Network';
+import { PLAIN } from './schedule/Application';
 import type { Schedule } from './schedule/Schedule';
 import { OPENING_MS, SimulatedSystem } from './SimulatedSystem';
 import { StepRunner } from './StepRunner';
@@ -53,15 +54,26 @@ export class Simulation {
   #runSteps(): boolean {
     const system = this.#system;
     const steps = new StepRunner(system, this.schedule.masters);
+    if (this.schedule.sparesUsedAgoMs !== undefined) this.#useSpares(this.schedule.sparesUsedAgoMs);
     for (let index = 0; index < this.schedule.clients; index += 1) system.startClient(index);
     system.advance(OPENING_MS);
     for (const step of this.schedule.steps) {
       if (step.afterMs > 0) system.advance(step.afterMs);
       steps.run(step);
+      // A short fault may be over before the next event on a master.
+      system.checker.progress.afterEvent();
       if (system.checker.violations.all.length > 0) return false;
     }
     system.advance(this.schedule.hasQueues === true ? QUEUES_SETTLING_MS : SETTLING_MS);
     return true;
+  }
+
+  /** Connects to the spare servers by their own names, as `redlock status` would, and then lets time pass. */
+  #useSpares(agoMs: number): void {
+    const guest = this.#system.startGuest({ ...PLAIN, alias: 's' });
+    this.#system.advance(OPENING_MS);
+    this.#system.end(guest);
+    this.#system.advance(agoMs);
   }
 }
 

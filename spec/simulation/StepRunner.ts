@@ -2,6 +2,7 @@ import type { Client, HeldLease } from './Client';
 import { rangeOfVotingSlot } from './cluster/Cluster';
 import { DataLosses } from './DataLosses';
 import type { SimulatedProcess } from './environment/SimulatedProcess';
+import { IdlePeriods } from './IdlePeriods';
 import { MasterChanges } from './MasterChanges';
 import { canAdopt, masterNumber } from './schedule/Application';
 import type {
@@ -12,9 +13,10 @@ import type {
   MasterFault,
   ProcessChange,
   ProcessFault,
+  RecipeCall,
   Step,
 } from './schedule/Schedule';
-import { runJob } from './runJob';
+import { runDailyJob, runJob } from './runJob';
 import type { SimulatedServer } from './server/SimulatedServer';
 import type { SimulatedSystem } from './SimulatedSystem';
 
@@ -22,6 +24,7 @@ import type { SimulatedSystem } from './SimulatedSystem';
 export class StepRunner {
   readonly #losses: DataLosses;
   readonly #changes: MasterChanges;
+  readonly #idlePeriods: IdlePeriods;
 
   /** @param masters the number of masters in the schedule */
   constructor(
@@ -30,6 +33,7 @@ export class StepRunner {
   ) {
     this.#losses = new DataLosses(system);
     this.#changes = new MasterChanges(system, this.#losses, masters);
+    this.#idlePeriods = new IdlePeriods(system, this.#losses);
   }
 
   run(step: Step): void {
@@ -37,6 +41,13 @@ export class StepRunner {
       case 'acquire':
       case 'close':
         return this.#runClientAction(step);
+      case 'once-per':
+      case 'campaign':
+      case 'flight':
+        return this.#callRecipe(step);
+      case 'idle':
+      case 'stop-masters':
+        return this.#idlePeriods.run(step);
       case 'cancel':
         return this.#cancel(step.nth);
       case 'release':
@@ -47,6 +58,7 @@ export class StepRunner {
       case 'start':
       case 'reboot':
       case 'job':
+      case 'daily-job':
         return this.#changeProcess(step);
       case 'crash':
       case 'stall':
@@ -72,6 +84,7 @@ export class StepRunner {
       case 'replace-master':
       case 'replace-server':
       case 'move-name':
+      case 'move-all-names':
         return this.#changes.run(step);
       case 'fail-over':
       case 'lag':
@@ -99,8 +112,18 @@ export class StepRunner {
     });
   }
 
+  #callRecipe(step: RecipeCall): void {
+    const { environment, recipes } = this.system;
+    const client = this.#clientAt(step.client);
+    environment.runIn(client.process, () => {
+      if (step.kind === 'once-per') recipes.runOncePer(client, step);
+      else if (step.kind === 'campaign') recipes.runCampaign(client, step);
+      else recipes.runFlight(client, step);
+    });
+  }
+
   #cancel(nth: number): void {
-    const waiting = this.system.clients.flatMap(({ calls }) => [...calls]).filter(({ waitsFor }) => waitsFor !== null);
+    const waiting = this.system.clients.flatMap(({ calls }) => [...calls]).filter(({ isCancellable }) => isCancellable);
     const call = waiting[nth % Math.max(1, waiting.length)];
     if (call === undefined) return;
     this.system.environment.runIn(call.client.process, () => call.cancel.abort(new Error('cancelled')));
@@ -141,6 +164,10 @@ export class StepRunner {
       client.process.kill();
       client.process.machine.reboot();
       return system.startClient(index);
+    }
+    if (step.kind === 'daily-job') {
+      system.end(client);
+      return system.startClient(index, undefined, (job) => void runDailyJob(job, system.recipes, step.workMs));
     }
     const wanted = system.application(step.application);
     const application = this.#losses.mayStart(wanted) ? wanted : client.application;
@@ -186,6 +213,7 @@ export class StepRunner {
   #injectFaultBetween(process: SimulatedProcess, server: SimulatedServer, step: LinkFault): void {
     const { network } = this.system;
     if (step.kind === 'reset') return network.reset(process, server);
+    this.#losses.onCut(step.ms);
     const link = network.link(process, server);
     if (step.kind !== 'cut-replies') link.cut('request', step.ms);
     if (step.kind !== 'cut-requests') link.cut('reply', step.ms);

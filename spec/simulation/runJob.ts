@@ -1,4 +1,5 @@
 import type { Client } from './Client';
+import type { RecipeCalls } from './RecipeCalls';
 import type { Job } from './schedule/Schedule';
 
 /** Runs a short-lived process such as a cron job: it opens its lock, makes one attempt, works, closes and exits. */
@@ -15,6 +16,19 @@ export async function runJob(client: Client, { key, workMs, keepMs }: Job): Prom
     else client.release(held);
     await client.lastCall;
   }
+  await exit(client);
+}
+
+/** Runs a short-lived process that calls `oncePer` with a period of twelve hours. */
+export async function runDailyJob(client: Client, recipes: RecipeCalls, workMs: number): Promise<void> {
+  client.open();
+  await client.lastCall;
+  recipes.runOncePer(client, { periodMs: 12 * 3_600_000, isRetried: false, ttlMs: 3000, workMs, isFailing: false });
+  await client.lastCall;
+  await exit(client);
+}
+
+async function exit(client: Client): Promise<void> {
   client.close();
   await client.lastCall;
   client.process.kill();

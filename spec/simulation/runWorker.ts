@@ -15,16 +15,29 @@ export function runWorker(
   onMessage: (message: WorkerMessage) => void,
 ): Promise<number | null> {
   const env = { ...process.env, EARLY_FORMAT_2_BUNDLE: bundleOf('481c692', 'lock/Session') };
-  const child = spawn(process.execPath, [bundle(WORKER), ...task], { stdio: ['ignore', 'pipe', 'inherit'], env });
+  const child = spawn(process.execPath, [LARGE_YOUNG_GENERATION, bundle(WORKER), ...task], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+    env,
+  });
   createInterface(child.stdout).on('line', (line) => onMessage(JSON.parse(line) as WorkerMessage));
   return new Promise((resolve) => child.once('close', resolve));
 }
 
+/** A simulation allocates many short-lived objects, and Node's default would have them collected far more often. */
+const LARGE_YOUNG_GENERATION = '--max-semi-space-size=64';
+
 const WORKER = join(__dirname, 'worker.ts');
+
+export interface WorkerProgress {
+  readonly seeds: number;
+  /** How many of the schedules so far have each topic. See `schedule/topics.ts`. */
+  readonly topics: Readonly<Record<string, number>>;
+  readonly cpuMs: number;
+}
 
 /** A result from the worker. A violation is sent as text, and null means that there was none. */
 export type WorkerMessage =
-  | { readonly kind: 'progress'; readonly seeds: number; readonly cpuMs: number }
+  | ({ readonly kind: 'progress' } & WorkerProgress)
   | { readonly kind: 'violation'; readonly seed: number; readonly violation: string }
   /** The seeds that produced each kind of violation in a mix. */
   | {

@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { DELIBERATE_FAULTS } from './deliberateFaults';
-import { runWorker } from './runWorker';
+import { runWorker, type WorkerProgress } from './runWorker';
 import { MIX_NAMES, type Mix } from './schedule/randomSchedules';
 
 /** The command `npm run soak`: it runs the simulation with many seeds, in several processes. */
@@ -88,6 +88,7 @@ async function search(from: number, seeds: number, jobs: number, mix: Mix): Prom
   const exitCodes = await Promise.all(workers);
   clearInterval(timer);
   progress.print();
+  progress.printTopics();
   return progress.violations > 0 || exitCodes.some((code) => code !== 0) ? 1 : 0;
 }
 
@@ -95,11 +96,11 @@ async function search(from: number, seeds: number, jobs: number, mix: Mix): Prom
 class Progress {
   violations = 0;
   readonly #startedMs = performance.now();
-  readonly #jobs = new Map<number, { readonly seeds: number; readonly cpuMs: number }>();
+  readonly #jobs = new Map<number, WorkerProgress>();
 
   constructor(private readonly seeds: number) {}
 
-  update(job: number, progress: { readonly seeds: number; readonly cpuMs: number }): void {
+  update(job: number, progress: WorkerProgress): void {
     this.#jobs.set(job, progress);
   }
 
@@ -112,6 +113,14 @@ class Progress {
     console.log(
       `${seeds} of ${this.seeds} seeds in ${seconds} s, ${rate} per second of CPU time, ${this.violations} violations`,
     );
+  }
+
+  printTopics(): void {
+    const totals = new Map<string, number>();
+    for (const { topics } of this.#jobs.values()) {
+      for (const [topic, count] of Object.entries(topics)) totals.set(topic, (totals.get(topic) ?? 0) + count);
+    }
+    for (const [topic, count] of totals) console.log(`${count} schedules ${topic}`);
   }
 }
 

@@ -6,6 +6,7 @@ import { MIX_NAMES, randomSchedule, type Mix } from './schedule/randomSchedules'
 import { REGRESSIONS } from './schedule/regressions';
 import type { Schedule } from './schedule/Schedule';
 import { SHARED_MASTERS } from './schedule/sharedMasters';
+import { topicsOf } from './schedule/topics';
 
 /**
  * The entry point of the process that runs simulations. It runs one task, and prints the results as JSON lines.
@@ -50,13 +51,16 @@ const MAX_SEEDS_PER_FAULT = 200;
 function search(from: number, count: number, mix: Mix): void {
   // Capturing stack traces is slow, and a seed reproduces its violation without them.
   Error.stackTraceLimit = 0;
+  const topics: Record<string, number> = {};
   for (let seed = from; seed < from + count; seed += 1) {
-    if (findViolation(randomSchedule(seed, mix)) !== null) {
+    const schedule = randomSchedule(seed, mix);
+    for (const topic of topicsOf(schedule)) topics[topic] = (topics[topic] ?? 0) + 1;
+    if (findViolation(schedule) !== null) {
       const violation = shrinkViolation(seed, mix) ?? `seed ${seed}: no violation in a second run`;
       send({ kind: 'violation', seed, violation });
     }
     const seeds = seed + 1 - from;
-    if (seeds % SEEDS_PER_MESSAGE === 0 || seeds === count) send({ kind: 'progress', seeds, cpuMs: cpuMs() });
+    if (seeds % SEEDS_PER_MESSAGE === 0 || seeds === count) send({ kind: 'progress', seeds, topics, cpuMs: cpuMs() });
   }
 }
 

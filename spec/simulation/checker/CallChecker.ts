@@ -2,6 +2,7 @@ import { RESERVED_PREFIX } from '../../../lib/protocol/constants';
 import { permitKey } from '../../../lib/protocol/lockKinds';
 import type { Client, PendingCall } from '../Client';
 import type { Environment } from '../environment/Environment';
+import { CallbackError } from '../RecipeCalls';
 import { tokensAt } from '../server/MasterSet';
 import type { Conditions } from './Conditions';
 import type { Violations } from './Violations';
@@ -32,7 +33,7 @@ export class CallChecker {
     if (this.conditions.isFaultFree && code === 'NO_QUORUM') {
       this.violations.add('unavailable', `${name}: ${call}: ${String(error)}`);
     }
-    if (DOCUMENTED_CODES.includes(code) || message === 'cancelled') return;
+    if (DOCUMENTED_CODES.includes(code) || message === 'cancelled' || error instanceof CallbackError) return;
     this.violations.add('undocumented error', `${name}: ${call}: ${String((error as Error).stack)}`);
   }
 

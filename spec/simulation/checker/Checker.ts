@@ -5,8 +5,11 @@ import type { Network } from '../network/Network';
 import type { Servers } from '../server/Servers';
 import { CallChecker } from './CallChecker';
 import { Conditions } from './Conditions';
+import { ExclusiveWorkChecker } from './ExclusiveWorkChecker';
 import { ForeignDataChecker } from './ForeignDataChecker';
 import { LeaseChecker } from './LeaseChecker';
+import { PeriodChecker } from './PeriodChecker';
+import { ProgressChecker } from './ProgressChecker';
 import { QueueChecker } from './QueueChecker';
 import { RemainingLockChecker } from './RemainingLockChecker';
 import { RenewalChecker } from './RenewalChecker';
@@ -21,6 +24,9 @@ export class Checker implements ClientObserver {
   readonly violations: Violations;
   readonly remainingLocks: RemainingLockChecker;
   readonly foreignData: ForeignDataChecker;
+  readonly exclusiveWork: ExclusiveWorkChecker;
+  readonly periods: PeriodChecker;
+  readonly progress: ProgressChecker;
   readonly #leases: LeaseChecker;
   readonly #calls: CallChecker;
   #queues: QueueChecker | null = null;
@@ -37,6 +43,9 @@ export class Checker implements ClientObserver {
     const renewals = new RenewalChecker(environment, network, conditions, violations);
     this.#leases = new LeaseChecker(environment, conditions, violations, renewals);
     this.#calls = new CallChecker(environment, clients, conditions, violations);
+    this.exclusiveWork = new ExclusiveWorkChecker(environment, conditions, violations);
+    this.periods = new PeriodChecker(environment, conditions, violations);
+    this.progress = new ProgressChecker(environment, network, conditions, violations);
     this.foreignData = new ForeignDataChecker(violations);
     this.remainingLocks = new RemainingLockChecker(environment, servers, clients, conditions, violations);
   }
@@ -45,10 +54,12 @@ export class Checker implements ClientObserver {
     this.#queues = new QueueChecker(this.environment, network, this.clients, this.violations);
   }
 
-  afterEvent(): void {
+  /** @param isInProcess whether the event ran in a client's process, and so has changed nothing on the masters */
+  afterEvent(isInProcess: boolean): void {
     this.#queues?.afterEvent();
     this.#leases.afterEvent();
     this.#calls.afterEvent();
+    if (!isInProcess) this.progress.afterEvent();
   }
 
   onUnhandledError(error: unknown): void {

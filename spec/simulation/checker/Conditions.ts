@@ -1,3 +1,5 @@
+import { GUARD_MS } from '../schedule/Schedule';
+
 /** Records which faults have occurred so far. The checkers use it to decide which guarantees still apply. */
 export class Conditions {
   /** True until the first fault. Until then, every call must succeed. */
@@ -15,7 +17,17 @@ export class Conditions {
   hasUnreliableClock = false;
   /** After a single master has lost its data, two holders are tolerated until this time. */
   excusedUntilMs = 0;
+  /** The last time at which one master lacked its data while another one was down, cut off or not admitted. */
+  doubleFailureMs = -Infinity;
 
   /** @param isStrict whether to check more than the documentation promises; see `Schedule.isStrict` */
   constructor(readonly isStrict: boolean) {}
+
+  /**
+   * Whether a run marker that was written at one time may be gone at a later one. A quarantine outlasts any other lock,
+   * but a marker that is older than the restart guard is promised to survive only one failure at a time.
+   */
+  mayHaveLostMarker(writtenMs: number, readMs: number): boolean {
+    return readMs - writtenMs >= GUARD_MS && this.doubleFailureMs >= writtenMs;
+  }
 }

@@ -1,3 +1,4 @@
+import { RUN_MARKER_SUFFIX } from '../../../lib/protocol/constants';
 import type { Client } from '../Client';
 import type { Environment } from '../environment/Environment';
 import type { SimulatedProcess } from '../environment/SimulatedProcess';
@@ -34,7 +35,7 @@ export class RemainingLockChecker {
     if (this.conditions.mayHaveTwoHolders) return;
     for (const voter of this.#voters) {
       const { server } = voter;
-      for (const key of voter.keys()) {
+      for (const key of keysWithoutMarkers(voter)) {
         for (const token of tokensAt(voter, key)) {
           const owner = this.environment.tokenOwners.get(token);
           if (owner?.isAlive !== true || abandonedTokens.has(token) || this.#mayRemain(voter, token, owner)) continue;
@@ -52,12 +53,18 @@ export class RemainingLockChecker {
     if (this.conditions.mayHaveTwoHolders) return;
     for (const voter of this.#voters) {
       const { server } = voter;
-      for (const key of voter.keys()) {
+      for (const key of keysWithoutMarkers(voter)) {
         const [owner] = tokensAt(voter, key).map((token) => this.environment.tokenOwners.get(token));
         if (owner === undefined) continue;
         this.violations.add('unexpired lock', `${server.name} holds ${key} with a token of ${owner?.name ?? 'nobody'}`);
       }
     }
+  }
+
+  /** Whether any master has a lock of a simulated process. */
+  get hasLocks(): boolean {
+    const isOurs = (token: string): boolean => this.environment.tokenOwners.has(token);
+    return this.#voters.some((voter) => keysWithoutMarkers(voter).some((key) => tokensAt(voter, key).some(isOurs)));
   }
 
   get #voters(): readonly Voter[] {
@@ -80,4 +87,9 @@ export class RemainingLockChecker {
       masters.isSuperseded(voter)
     );
   }
+}
+
+/** A run marker is meant to stay behind. `PeriodChecker` notices one that keeps a job from running. */
+function keysWithoutMarkers(voter: Voter): readonly string[] {
+  return voter.keys().filter((key) => !key.endsWith(RUN_MARKER_SUFFIX));
 }

@@ -3,12 +3,14 @@ import type { Environment } from '../environment/Environment';
 import type { Network } from '../network/Network';
 import { areReadersAt, tokensAt } from '../server/MasterSet';
 import type { Voter } from '../server/Voter';
+import { Availability, canGrant } from './Availability';
 import type { Conditions } from './Conditions';
 import type { Violations } from './Violations';
 
 /**
- * Checks the liveness of renewals and extensions: they must succeed if a quorum has held the lock, and has been
- * reachable and writable, for long enough.
+ * Checks the liveness of renewals and extensions. Both must succeed if a quorum has held the lock, and has been
+ * reachable and writable, for long enough. A renewed lease must even survive on a quorum of which some masters lack
+ * the lock, because its holder has the time to repair those.
  */
 export class RenewalChecker {
   readonly #records = new WeakMap<HeldLease, ExtensionRecord>();
@@ -20,13 +22,11 @@ export class RenewalChecker {
     private readonly violations: Violations,
   ) {}
 
-  /** Records which masters could extend a valid lease right now. */
+  /** Records which masters could extend or repair a valid lease right now. */
   observe(held: HeldLease): void {
-    const { sinceMs } = this.#recordOf(held);
-    for (const voter of held.client.masters.voters) {
-      if (!this.#canExtend(held, voter)) sinceMs.delete(voter);
-      else if (!sinceMs.has(voter)) sinceMs.set(voter, this.environment.nowMs);
-    }
+    const { extending, voting } = this.#recordOf(held);
+    extending.observe();
+    if (held.isRenewed) voting.observe();
   }
 
   /** Checks that a lease with automatic renewal had a reason to end. */
@@ -37,6 +37,8 @@ export class RenewalChecker {
       this.violations.add('false loss', `${name} was not renewed, although there was no fault`);
     if (this.#isExtendable(held)) {
       this.violations.add('false loss', `${name} was not renewed, although a quorum could extend it`);
+    } else if (this.#isRepairable(held)) {
+      this.violations.add('false loss', `${name} was not renewed, although a quorum could vote`);
     }
   }
 
@@ -48,49 +50,50 @@ export class RenewalChecker {
 
   /** Whether a quorum has been able to extend the lease for long enough that the client must have succeeded. */
   #isExtendable(held: HeldLease): boolean {
-    const { masters, process } = held.client;
-    if (held.ttlMs < MIN_TTL_MS) return false;
-    const latestMs = this.environment.nowMs - RECONNECT_MS;
-    // After a restart or a connection reset, the client needs time to reconnect.
-    const able = masters.voters.filter((voter) => {
-      const { server } = voter;
-      const sinceMs = this.#recordOf(held).sinceMs.get(voter) ?? Infinity;
-      return Math.max(sinceMs, server.startedMs, this.network.link(process, server).resetMs) <= latestMs;
-    });
-    // A wall clock that jumps forward legitimately ends a lease early.
-    return able.length >= masters.quorum && !process.machine.wasClockSet;
+    return isChecked(held) && this.#recordOf(held).extending.hasHadQuorum(RECONNECT_MS);
   }
 
-  /** The record starts afresh after each stall, because a stalled process cannot renew. */
+  /** Whether a quorum has been able to vote for long enough that the client must have repaired and renewed the lease. */
+  #isRepairable(held: HeldLease): boolean {
+    // A lock that somebody has deleted must not be restored.
+    if (this.conditions.mayHaveTwoHolders) return false;
+    return isChecked(held) && this.#recordOf(held).voting.hasHadQuorum(RECONNECT_MS + REPAIR_MS);
+  }
+
   #recordOf(held: HeldLease): ExtensionRecord {
-    const { stalledMs } = held.client.process;
     const known = this.#records.get(held);
-    if (known?.stalledMs === stalledMs) return known;
-    const record = { stalledMs, sinceMs: new Map<Voter, number>() };
+    if (known !== undefined) return known;
+    const { client, keys } = held;
+    const track = (isAble: (voter: Voter) => boolean): Availability =>
+      new Availability(this.environment, this.network, client, isAble);
+    const record = {
+      extending: track((voter) => canExtend(held, voter)),
+      voting: track((voter) => canExtend(held, voter) || canGrant(client, voter, keys)),
+    };
     this.#records.set(held, record);
     return record;
   }
+}
 
-  #canExtend({ client, keys, token, lockKind }: HeldLease, voter: Voter): boolean {
-    const { process } = client;
-    const { server } = voter;
-    const link = this.network.link(process, server);
-    if (process.isStalled || !server.canExtend || link.isCut('request') || link.isCut('reply')) return false;
-    // A process that is still connected to the master's previous server has not learned yet that the name has moved.
-    if (client.masters.otherServersOf(voter).some((other) => this.network.isConnected(process, other))) return false;
-    if (lockKind === 'reader') {
-      return keys.every((key) => areReadersAt(voter, key) && tokensAt(voter, key).includes(token ?? ''));
-    }
-    // If a recovery merged several tokens into the key, the master cannot tell which one is the holder's.
-    return keys.every((key) => tokensAt(voter, key).join() === token);
+/** A wall clock that jumps forward legitimately ends a lease early, and so does a slow master if the TTL is short. */
+function isChecked({ ttlMs, client }: HeldLease): boolean {
+  return ttlMs >= MIN_TTL_MS && !client.process.machine.wasClockSet;
+}
+
+function canExtend({ keys, token, lockKind }: HeldLease, voter: Voter): boolean {
+  if (!voter.server.canExtend) return false;
+  if (lockKind === 'reader') {
+    return keys.every((key) => areReadersAt(voter, key) && tokensAt(voter, key).includes(token ?? ''));
   }
+  // If a recovery merged several tokens into the key, the master cannot tell which one is the holder's.
+  return keys.every((key) => tokensAt(voter, key).join() === token);
 }
 
 interface ExtensionRecord {
-  /** The total stall time of the process when this record was created. */
-  readonly stalledMs: number;
-  /** Since when each master has been able to extend the lease without interruption. */
-  readonly sinceMs: Map<Voter, number>;
+  /** The masters that have the lock, and would extend it. */
+  readonly extending: Availability;
+  /** Those masters, and the ones to which the lock could be written again. */
+  readonly voting: Availability;
 }
 
 /** Twice `node_timeout`. A shorter TTL may expire while one master is slow, and the library warns about it. */
@@ -98,3 +101,6 @@ const MIN_TTL_MS = 1000;
 
 /** The time that a client may need to reconnect to slow masters and renew a lease. */
 const RECONNECT_MS = 2500;
+
+/** The additional time for a renewal that waits in vain for one master, and for the repair that follows it. */
+const REPAIR_MS = 1000;

@@ -54,9 +54,23 @@ export type ViolationKind =
   | 'foreign data changed'
   /** A lock remains on a master after the longest TTL. */
   | 'unexpired lock'
+  /** A job ran twice within its period, or on two hosts at once. */
+  | 'repeated job'
+  /** A job with `retry` did not run, although no run had succeeded and its host could reach a quorum. */
+  | 'skipped job'
+  /** Two processes lead at the same time. */
+  | 'two leaders'
+  /** Nobody became the leader although a candidate could reach a quorum, or a campaign ended by itself. */
+  | 'no leader'
+  /** Two computations for one key run at the same time. */
+  | 'two computations'
+  /** A flight keeps waiting, although no computation holds its lock. */
+  | 'stuck flight'
+  /** A flight returned something that no computation for its key has produced. */
+  | 'wrong value'
   /** After all faults were cleared, a client could not acquire a free key. */
   | 'blocked key'
-  /** After all faults were cleared, a new application had to wait for too long. */
+  /** After all faults were cleared, a new application had to wait for too long, or one had to wait after a long stop. */
   | 'late start'
   /** Several clients tried to acquire a free key at the same moment, and none got it. */
   | 'no winner';

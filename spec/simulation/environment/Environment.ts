@@ -67,7 +67,7 @@ export class Environment {
   }
 
   /** Runs all events up to `untilMs`. Calls `afterEvent` after each event, and once more at the end. */
-  runUntil(untilMs: number, afterEvent: () => void): void {
+  runUntil(untilMs: number, afterEvent: (isInProcess: boolean) => void): void {
     for (let event = this.#queue.pop(untilMs); event !== null; event = this.#queue.pop(untilMs)) {
       if (event.isCancelled || event.process?.isAlive === false || this.#isPostponed(event)) continue;
       this.nowMs = Math.max(this.nowMs, event.atMs);
@@ -75,11 +75,11 @@ export class Environment {
       event.run();
       if (event.process !== null) settlePromises();
       this.running = null;
-      afterEvent();
+      afterEvent(event.process !== null);
     }
     this.nowMs = Math.max(this.nowMs, untilMs);
     // A call that hangs produces no events, so it would go unnoticed without this check.
-    afterEvent();
+    afterEvent(false);
   }
 
   /** Reschedules an event if its process is stalled, or if its monotonic clock was suspended in the meantime. */

@@ -4,8 +4,8 @@ export interface Application {
   readonly keyPrefix: string;
   /** What the application itself prepends to each key. The masters store `keyPrefix + keyHead + key`. */
   readonly keyHead: string;
-  /** The first letter of the host names that it uses. Each server has two aliases, such as `m0` and `n0`. */
-  readonly alias: 'm' | 'n';
+  /** The first letter of the host names that it uses. Each server has two aliases, such as `m0` and `n0`. The names `s0`, `s1`, ... lead to the spare servers. */
+  readonly alias: 'm' | 'n' | 's';
   /** The numbers of its masters, or null for the main membership. */
   readonly masters: readonly number[] | null;
   /** Whether its ACL user may access only keys with its prefix. */

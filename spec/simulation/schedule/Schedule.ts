@@ -15,6 +15,10 @@ export interface Schedule {
   readonly cluster?: ClusterSettings;
   /** Whether the standalone masters report that they have no replica. By default, each reports one. */
   readonly lacksReplicas?: boolean;
+  /** Whether the masters write append-only files, so that a restart can lose only their last writes, or everything. */
+  readonly hasAppendOnlyFiles?: boolean;
+  /** Present if each master has a spare server, which a process used this long before the clients start. */
+  readonly sparesUsedAgoMs?: number;
   /** The mean latency between a client and a master. */
   readonly latencyMs: number;
   readonly steps: readonly Step[];
@@ -31,7 +35,16 @@ export interface Schedule {
 
 /** An action or a fault, which starts `afterMs` after the previous step. */
 export type Step = { readonly afterMs: number } & (
-  ClientAction | ProcessChange | ProcessFault | LinkFault | MasterFault | MasterChange | ClusterChange | ForeignCommand
+  | ClientAction
+  | RecipeCall
+  | IdlePeriod
+  | ProcessChange
+  | ProcessFault
+  | LinkFault
+  | MasterFault
+  | MasterChange
+  | ClusterChange
+  | ForeignCommand
 );
 
 /** A call by a client. `nth` selects among all leases that are held at that time, or among all waiting calls. */
@@ -59,6 +72,49 @@ export interface LeaseRequest {
   readonly heldMs: number | null;
 }
 
+/** A call of `oncePer`, `campaign` or `singleFlight`. A `cancel` step can end the last two. */
+export type RecipeCall = { readonly client: number } & (
+  | ({ readonly kind: 'once-per' } & PeriodicJob)
+  | ({ readonly kind: 'campaign' } & Candidacy)
+  | ({ readonly kind: 'flight' } & FlightRequest)
+);
+
+/** Calls with the same `periodMs` and `isRetried` belong to the same job. */
+export interface PeriodicJob {
+  readonly periodMs: number;
+  readonly isRetried: boolean;
+  readonly ttlMs: number;
+  readonly workMs: number;
+  /** Whether the callback throws at the end of its work. */
+  readonly isFailing: boolean;
+}
+
+export interface Candidacy {
+  readonly ttlMs: number;
+  /** After how long the leader throws; null if it leads until it is told to stop. */
+  readonly failsAfterMs: number | null;
+}
+
+export interface FlightRequest {
+  readonly key: string;
+  readonly ttlMs: number;
+  readonly maxHoldMs: number | null;
+  readonly timeoutMs: number;
+  /** How long the computation takes. It ignores its signal. */
+  readonly workMs: number;
+  /** Whether the computation stores a value, returns null, or throws. */
+  readonly outcome: 'value' | 'nothing' | 'error';
+}
+
+/**
+ * All clients exit, and the next step follows after this time. With `stop-masters`, the masters are off meanwhile, and
+ * then start with their data.
+ */
+export interface IdlePeriod {
+  readonly kind: 'idle' | 'stop-masters';
+  readonly ms: number;
+}
+
 /** Replaces the process of a client with a new one on the same machine. */
 export type ProcessChange =
   /** The process shuts down gracefully, and this application starts. */
@@ -66,7 +122,9 @@ export type ProcessChange =
   /** The machine reboots, and the same application starts again. */
   | { readonly kind: 'reboot'; readonly client: number }
   /** A short-lived process makes one attempt, and exits when its work is done. */
-  | ({ readonly kind: 'job'; readonly client: number; readonly application: number } & Job);
+  | ({ readonly kind: 'job'; readonly client: number; readonly application: number } & Job)
+  /** A short-lived process calls `oncePer` with a period of many hours, and exits. */
+  | { readonly kind: 'daily-job'; readonly client: number; readonly workMs: number };
 
 export interface Job {
   readonly key: string;
@@ -125,15 +183,22 @@ export type MasterChange =
       readonly ms: number;
     }
   /**
-   * Points a master's host names at another server, and tells nobody. The old server stays up until the end of the
-   * schedule, and a process keeps using it until its connection is closed.
+   * Points a master's host names at another server, and tells nobody. While the old server stays up, a process keeps
+   * using it until its connection is closed.
    */
   | {
       readonly kind: 'move-name';
       readonly master: number;
-      /** A new server without data, a new server with a copy of the data, or the server that had the name before. */
-      readonly server: 'empty' | 'clone' | 'previous';
-    };
+      /**
+       * A new server without data, a new server with a copy of the data, the server that had the name before, or the
+       * master's spare server (see `sparesUsedAgoMs`).
+       */
+      readonly server: 'empty' | 'clone' | 'previous' | 'used';
+      /** When the old server is shut down. By default, it stays up until the end of the schedule. */
+      readonly stopsAfterMs?: number;
+    }
+  /** Points the names of all masters at their spare servers at once, and shuts the old servers down. */
+  | { readonly kind: 'move-all-names' };
 
 /** An event on the cluster node that serves a voting slot. */
 export type ClusterChange =

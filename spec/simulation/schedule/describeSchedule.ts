@@ -6,7 +6,10 @@ export function describeSchedule(schedule: Schedule): string {
   const { seed, masters, clients, applications = [], latencyMs, steps, outageTimeoutMs = null } = schedule;
   const limit = outageTimeoutMs === null ? '' : `, outage_timeout ${outageTimeoutMs} ms`;
   const replicas = schedule.lacksReplicas === true ? ' without replicas' : '';
-  const head = `${masters} masters${replicas}, ${clients} clients, latency about ${latencyMs} ms${limit}, random seed ${seed}`;
+  const files = schedule.hasAppendOnlyFiles === true ? ', append-only files' : '';
+  const spares = schedule.sparesUsedAgoMs === undefined ? '' : `, spares used ${schedule.sparesUsedAgoMs} ms ago`;
+  const cluster = schedule.cluster === undefined ? '' : ` in the cluster ${JSON.stringify(schedule.cluster)}`;
+  const head = `${masters} masters${cluster}${replicas}${files}${spares}, ${clients} clients, latency about ${latencyMs} ms${limit}, random seed ${seed}`;
   const services = applications.map(
     (application, number) => `  application ${number}: ${describeApplication(application)}`,
   );

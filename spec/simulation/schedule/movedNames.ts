@@ -23,7 +23,7 @@ const request = {
 };
 
 /** The name moves, and one client reconnects. */
-const move = fc
+export const move = fc
   .record({ master, client, server: fc.constantFrom('empty', 'empty', 'empty', 'clone', 'previous') })
   .map(({ master, client, server }) => [
     { kind: 'move-name', master, server },
@@ -49,7 +49,7 @@ const moveDuringRound = fc
   ]);
 
 /** Every cut is much shorter than the restart guard. A quarantine does not protect against a longer one. */
-const disturbances: readonly Weighted[] = [
+export const disturbances: readonly Weighted[] = [
   { weight: 4, arbitrary: step('cut', { client, master, ms: fc.constantFrom(300, 1500, 4000) }) },
   { weight: 2, arbitrary: step('reset', { client, master }) },
   { weight: 2, arbitrary: step('release', { nth }) },
@@ -59,11 +59,11 @@ const disturbances: readonly Weighted[] = [
   { weight: 1, arbitrary: step('restart', { master, ms: shortMs, data: fc.constant('kept') }) },
 ];
 
-function timed(what: fc.Arbitrary<object | readonly object[]>): fc.Arbitrary<readonly object[]> {
+export function timed(what: fc.Arbitrary<object | readonly object[]>): fc.Arbitrary<readonly object[]> {
   return fc.tuple(afterMs, what).map(([afterMs, steps]) => stepsAfter(afterMs, steps));
 }
 
-const someDisturbances = fc
+export const someDisturbances = fc
   .array(timed(fc.oneof(...(disturbances as Weighted[]))), { maxLength: 2 })
   .map((groups) => groups.flat());
 

@@ -3,7 +3,10 @@ import { clusterFaults, clusters } from './clusterSteps';
 import { SHARED } from './mixes';
 import { movedNames } from './movedNames';
 import { queues } from './queues';
+import { recipes } from './recipes';
+import { rollingCuts } from './rollingCuts';
 import type { Schedule } from './Schedule';
+import { shortProcesses } from './shortProcesses';
 import { stalls } from './stalls';
 import {
   CLIENTS,
@@ -17,11 +20,12 @@ import {
   stepsOf,
   renewalStress,
 } from './steps';
+import { usedServers } from './usedServers';
 
 /** The mixes: named families of random schedules. A mix and a seed always produce the same schedule. */
 
 /** Only a few schedules contain foreign commands, because those suspend most guarantees. */
-const anySchedule: fc.Arbitrary<Schedule> = fc.record({
+const mutexes: fc.Arbitrary<Schedule> = fc.record({
   seed: fc.integer(),
   masters: fc.constantFrom(1, 2, 3, 3, 3, 4, 5),
   clients: fc.integer({ min: 1, max: CLIENTS }),
@@ -36,6 +40,15 @@ const anySchedule: fc.Arbitrary<Schedule> = fc.record({
   ),
   outageTimeoutMs: fc.constantFrom(null, null, 0, 700),
 });
+
+/** The default mix. More than a quarter of its schedules use `oncePer`, `campaign` and `singleFlight`. */
+const anySchedule: fc.Arbitrary<Schedule> = fc.oneof(
+  { weight: 52, arbitrary: mutexes },
+  { weight: 27, arbitrary: recipes },
+  { weight: 7, arbitrary: usedServers },
+  { weight: 7, arbitrary: shortProcesses },
+  { weight: 7, arbitrary: rollingCuts },
+);
 
 const sharing: fc.Arbitrary<Schedule> = fc.record({
   seed: fc.integer(),
@@ -71,6 +84,11 @@ const busyCluster: fc.Arbitrary<Schedule> = fc.record({
 /** The mixes, by the name that `npm run soak -- --mix` takes. */
 const MIXES = {
   'one application': anySchedule,
+  mutexes,
+  recipes,
+  'used servers': usedServers,
+  'short processes': shortProcesses,
+  'rolling cuts': rollingCuts,
   'readers and semaphores': sharing,
   queues,
   ...SHARED,

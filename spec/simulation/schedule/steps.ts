@@ -164,11 +164,19 @@ export type Weighted = { readonly weight: number; readonly arbitrary: fc.Arbitra
 
 const PAUSES_MS = [0, 0, 1, 3, 10, 40, 120, 500];
 
-/** @param pausesMs the possible delays between two steps */
-export function stepsOf(kinds: readonly Weighted[], pausesMs = PAUSES_MS): fc.Arbitrary<readonly Step[]> {
+/**
+ * @param pausesMs the possible delays between two steps
+ * @param maxLength the largest number of steps or groups of steps
+ */
+export function stepsOf(
+  kinds: readonly Weighted[],
+  pausesMs = PAUSES_MS,
+  maxLength = 40,
+  minLength = 0,
+): fc.Arbitrary<readonly Step[]> {
   const timed = fc.tuple(fc.constantFrom(...pausesMs), fc.oneof(...(kinds as Weighted[])));
   const group = timed.map(([afterMs, what]) => stepsAfter(afterMs, what));
-  return fc.array(group, { maxLength: 40, size: 'max' }).map((steps) => steps.flat() as readonly Step[]);
+  return fc.array(group, { minLength, maxLength, size: 'max' }).map((steps) => steps.flat() as readonly Step[]);
 }
 
 /** Turns a step or a group of steps into a list that starts after a delay. */

@@ -38,7 +38,8 @@ export class MasterSet {
 
   /** Whether a master's name leads to a server that has been replaced. No process uses such a server. */
   isSuperseded(voter: Voter): boolean {
-    return this.name !== null && isSuperseded(voter, this.voters, this.name);
+    const hasHadOtherServers = this.handles.some(({ candidates }) => candidates.length > 1);
+    return this.name !== null && hasHadOtherServers && isSuperseded(voter, this.voters, this.name);
   }
 
   /** The other running servers that have had this master's name. Always empty for a voting slot of a cluster. */
@@ -82,6 +83,8 @@ export class MasterSet {
 function valuesAt(voter: Voter, key: string): readonly string[] {
   const value = voter.get(key)?.value;
   if (typeof value !== 'string') return [];
+  // The checkers read the keys after every event, and most values are a single token.
+  if (!value.includes('@')) return [value];
   return value.split(',').filter((token) => Number(token.split('@')[1] ?? Infinity) > voter.server.clockMs());
 }
 

@@ -8,6 +8,8 @@ export class Servers {
   readonly #byNumber: SimulatedServer[][] = [];
   /** Caches the voters of each number's servers. */
   readonly #voters: (readonly Voter[] | undefined)[] = [];
+  /** For each number, a server that is reachable under a name of its own, such as `s0`. */
+  readonly #spares: SimulatedServer[] = [];
 
   constructor(private readonly create: (name: string) => SimulatedServer) {}
 
@@ -47,7 +49,26 @@ export class Servers {
 
   /** The server that a host name resolves to. */
   named(host: string): SimulatedServer {
-    return this.at(parseMasterNumber(host));
+    const number = parseMasterNumber(host);
+    if (!host.startsWith('s')) return this.at(number);
+    return (this.#spares[number] ??= this.create(`m${number}s${SPARE_SUFFIX}`));
+  }
+
+  isSpare(server: SimulatedServer): boolean {
+    return this.#spares.includes(server);
+  }
+
+  /** Whether a number has a spare server that its aliases have not led to yet. */
+  hasSpare(number: number): boolean {
+    const spare = this.#spares[number];
+    return spare !== undefined && !this.behind(number).includes(spare);
+  }
+
+  /** Points both aliases of a number at its spare server, and returns that server. */
+  moveToSpare(number: number): SimulatedServer {
+    const spare = this.named(`s${number}`);
+    this.#replace(number, [spare, ...this.behind(number)]);
+    return spare;
   }
 
   /**
@@ -71,6 +92,9 @@ export class Servers {
     this.#voters[number] = undefined;
   }
 }
+
+/** Higher than the suffix of any replacement server. */
+const SPARE_SUFFIX = 99;
 
 /** The master number in the name of a host or a server. */
 export function parseMasterNumber(name: string): number {

@@ -33,10 +33,14 @@ export class SimulatedServer {
   history: History;
   /** Whether the server reports a replica. It must if the schedule may fail it over. */
   hasReplica = true;
+  /** Whether the server reports an append-only file. */
+  hasAppendOnlyFile = false;
   /** The name of the old master, once it has become this server's replica. */
   follower: string | null = null;
   /** The data for a restart from a snapshot. */
   snapshot: ReadonlyMap<string, Entry> = new Map();
+  /** When that snapshot was saved. */
+  savedMs = -Infinity;
   /** One voter for a standalone server, or one per voting slot for a cluster node. */
   voters: readonly Voter[] = [new Voter(this)];
   /** The server's cluster state, or null for a standalone server. */
@@ -87,6 +91,11 @@ export class SimulatedServer {
   get canExtend(): boolean {
     const isRejecting = this.#writeError !== null && this.#writeError !== 'OOM';
     return this.isRunning && !isRejecting && this.node?.isDown !== true;
+  }
+
+  /** Whether the server can store a new lock now. */
+  get canStore(): boolean {
+    return this.canExtend && this.#writeError === null;
   }
 
   /** Redis's `run_id`, which changes with each restart. */
@@ -197,6 +206,7 @@ export class SimulatedServer {
   /** Saves a snapshot for a later restart. */
   save(): void {
     this.snapshot = this.keyspace.snapshot();
+    this.savedMs = this.environment.nowMs;
   }
 
   changeClock(byMs: number): void {

@@ -1,7 +1,7 @@
 import { GUARD_KEY } from '../../../lib/protocol/constants';
 import { incarnationOf } from '../../../lib/admission/crashVector';
 import { createMembership } from '../../../lib/admission/membership';
-import { decodeGuardState } from '../../../lib/protocol/guardRecord';
+import { decodeGuardState, type GuardState } from '../../../lib/protocol/guardRecord';
 import { isCurrentIncarnation } from '../../../lib/admission/incarnation';
 import { hashed } from './hashed';
 import type { Entry } from './Keyspace';
@@ -21,7 +21,7 @@ export function membershipIdsOf(addresses: readonly string[], keyPrefix: string)
 
 /** Whether a master is admitted for an application in its current incarnation. */
 export function isAdmitted(voter: Voter, name: string): boolean {
-  const guardState = decodeGuardState(fieldOf(voter, 'memory') ?? '');
+  const guardState = guardStateOf(voter);
   const { runId, history } = voter.server;
   const promotedFrom = history.previous === null ? '' : hashed(history.previous).sha1.slice(0, 8);
   if (guardState === null || !isCurrentIncarnation(guardState, { runId, promotedFrom })) return false;
@@ -30,7 +30,7 @@ export function isAdmitted(voter: Voter, name: string): boolean {
 
 /** Whether one of the peers has noted a higher ballot than that of this server's incarnation. */
 export function isSuperseded(voter: Voter, peers: readonly Voter[], name: string): boolean {
-  const [own, ...others] = [voter, ...peers].map((data) => decodeGuardState(fieldOf(data, 'memory') ?? ''));
+  const [own, ...others] = [voter, ...peers].map(guardStateOf);
   return name.split(' ').some((id) => {
     const ballots = Object.entries(own?.vectors?.[id] ?? {});
     const [masterId, ballot] = ballots.find(([, candidate]) => incarnationOf(candidate) === own?.incarnation) ?? [];
@@ -41,7 +41,7 @@ export function isSuperseded(voter: Voter, peers: readonly Voter[], name: string
 
 /** Whether a master's data, or a snapshot of it, shows no trace of earlier use. */
 export function isPristine(data: Data): boolean {
-  const guardState = decodeGuardState(fieldOf(data, 'memory') ?? '');
+  const guardState = guardStateOf(data);
   return (
     guardState === null ||
     (guardState.origin === 'pristine' && !Object.values(guardState.entries).some(({ status }) => status !== 'pending'))
@@ -52,7 +52,16 @@ interface Data {
   get(key: string): Entry | null | undefined;
 }
 
-function fieldOf(data: Data, field: string): string | undefined {
+/** The latest decoded state of each guard record. The checkers read it after every event, and it seldom changes. */
+const decoded = new WeakMap<object, { readonly text: string; readonly guardState: GuardState | null }>();
+
+function guardStateOf(data: Data): GuardState | null {
   const record = data.get(GUARD_KEY)?.value;
-  return record instanceof Map ? record.get(field) : undefined;
+  if (!(record instanceof Map)) return null;
+  const text = record.get('memory') ?? '';
+  const known = decoded.get(record);
+  if (known?.text === text) return known.guardState;
+  const guardState = decodeGuardState(text);
+  decoded.set(record, { text, guardState });
+  return guardState;
 }

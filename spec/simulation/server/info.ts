@@ -5,7 +5,7 @@ import type { SimulatedServer } from './SimulatedServer';
 
 /** The reply to INFO, with the fields that the library may read. */
 export function infoOf(
-  { name, runId, history, follower, hasReplica, node }: SimulatedServer,
+  { name, runId, history, follower, hasReplica, hasAppendOnlyFile, node }: SimulatedServer,
   isReplica: boolean,
   uptimeMs: number,
 ): string {
@@ -16,6 +16,7 @@ export function infoOf(
     tcp_port: addressOf(name).port,
     uptime_in_seconds: Math.floor(uptimeMs / 1000),
     maxmemory_policy: 'noeviction',
+    aof_enabled: Number(hasAppendOnlyFile),
     role: isReplica || (node !== null && node.self.follows !== null) ? 'slave' : 'master',
     connected_slaves: hasReplica ? 1 : 0,
     ...(follower !== null && {

@@ -1,0 +1,174 @@
+import { campaign, type CancelSignal, oncePer, type SingleFlight, singleFlight } from '../../lib';
+import type { Checker } from './checker/Checker';
+import { type Client, NODE_TIMEOUT_MS, OPEN_MS } from './Client';
+import type { Environment } from './environment/Environment';
+import type { Candidacy, FlightRequest, PeriodicJob } from './schedule/Schedule';
+
+/**
+ * Plays the application code that uses `oncePer`, `campaign` and `singleFlight`, and reports what its callbacks
+ * experience to the checkers. Each method that takes a client must be called in that client's process.
+ */
+export class RecipeCalls {
+  readonly #candidates = new Set<Candidate>();
+  /** The cache that all hosts share. It never fails. */
+  readonly #cache = new Map<string, { readonly value: string; readonly expiresMs: number }>();
+  /** The `singleFlight` functions of each client, by their options. */
+  readonly #flights = new WeakMap<Client, Map<string, SingleFlight>>();
+  /** The keys for which a computation has returned nothing. */
+  readonly #emptyKeys = new Set<string>();
+
+  constructor(
+    private readonly environment: Environment,
+    private readonly checker: Checker,
+  ) {}
+
+  /** The campaigns that have not been stopped. */
+  get candidates(): readonly Candidate[] {
+    return [...this.#candidates].filter(({ client, isStopped }) => client.process.isAlive && !isStopped());
+  }
+
+  runOncePer(client: Client, job: PeriodicJob): void {
+    const { periodMs, isRetried, ttlMs, workMs, isFailing } = job;
+    const { exclusiveWork, periods, progress } = this.checker;
+    // All hosts of a job agree on its period and on `retry`.
+    const name = `${isRetried ? 'retried' : 'job'}-${periodMs}`;
+    const key = client.fullKey(name);
+    // The call may wait for a period, and with `retry` it may then need another one to record its success.
+    const maxMs = (isRetried ? 2 : 1) * Math.min(periodMs, MAX_JOB_WAIT_MS) + workMs + OVERHEAD_MS;
+    client.call({ name: `oncePer ${key}`, maxMs }, async () => {
+      const observer = periods.onCalled(client, key, job);
+      const endWait = isRetried ? progress.onWaiting({ client, key, kind: 'skipped job' }) : () => {};
+      const work = async ({ signal }: { readonly signal: CancelSignal }): Promise<string> => {
+        endWait();
+        observer.onStarted();
+        await sleep(workMs).finally(exclusiveWork.onStart({ client, key, signal, kind: 'repeated job' }));
+        if (isFailing) throw new CallbackError();
+        observer.onFinished();
+        return 'done';
+      };
+      const mutex = client.lock.mutex(client.application.keyHead + name, { ttl: ttlMs });
+      await oncePer(mutex, periodMs, work, { retry: isRetried }).finally(endWait);
+      observer.onResolved();
+    });
+  }
+
+  runCampaign(client: Client, { ttlMs, failsAfterMs }: Candidacy): void {
+    const { exclusiveWork, progress, violations } = this.checker;
+    const key = client.fullKey(LEADER_KEY);
+    const { closeCount } = client;
+    client.call({ name: `campaign ${key}`, maxMs: Infinity, isCancellable: true }, async (cancel) => {
+      const isStopped = (): boolean => cancel.signal.aborted || client.closeCount > closeCount;
+      const candidate = { client, cancel, isStopped, isLeading: false };
+      let endWait = progress.onWaiting({ client, key, kind: 'no leader' });
+      const lead = async ({ signal }: { readonly signal: CancelSignal }): Promise<void> => {
+        endWait();
+        const endWork = exclusiveWork.onStart({ client, key, signal, kind: 'two leaders' });
+        candidate.isLeading = true;
+        await sleep(failsAfterMs ?? Infinity, signal);
+        candidate.isLeading = false;
+        endWork();
+        if (!signal.aborted) throw new CallbackError();
+        endWait = progress.onWaiting({ client, key, kind: 'no leader' });
+      };
+      this.#candidates.add(candidate);
+      try {
+        await campaign(client.lock.mutex(client.application.keyHead + LEADER_KEY, { ttl: ttlMs }), lead, cancel.signal);
+        if (!isStopped()) violations.add('no leader', `the campaign of ${client.name} ended by itself`);
+      } catch (error) {
+        // A campaign waits out every outage. It is refused only on a lock that is closed or cannot be configured.
+        if (!(error instanceof CallbackError) && !CAMPAIGN_CODES.includes((error as { code?: unknown }).code)) {
+          violations.add('no leader', `the campaign of ${client.name} failed: ${String(error)}`);
+        }
+      } finally {
+        endWait();
+        this.#candidates.delete(candidate);
+      }
+    });
+  }
+
+  runFlight(client: Client, request: FlightRequest): void {
+    const { timeoutMs, workMs } = request;
+    const { exclusiveWork, progress, violations } = this.checker;
+    const name = client.fullKey(request.key);
+    const key = `${name}/flight`;
+    // The timeout does not limit the call's own computation.
+    const maxMs = timeoutMs + workMs + OVERHEAD_MS;
+    client.call({ name: `flight ${name}, timeout ${timeoutMs} ms`, maxMs, isCancellable: true }, async (cancel) => {
+      const endWait = progress.onWaiting({ client, key, kind: 'stuck flight' });
+      const compute = async (signal: CancelSignal): Promise<string | null> => {
+        endWait();
+        await sleep(workMs).finally(exclusiveWork.onStart({ client, key, signal, kind: 'two computations' }));
+        return this.#finishComputation(name, request);
+      };
+      const flight = { get: () => this.#read(name), compute, timeout: timeoutMs, signal: cancel.signal };
+      const value = await this.#flightOf(client, request)(client.application.keyHead + request.key, flight).finally(
+        endWait,
+      );
+      if (value === valueOf(name) || (value === null && this.#emptyKeys.has(name))) return;
+      violations.add('wrong value', `the flight of ${client.name} for ${name} returned ${String(value)}`);
+    });
+  }
+
+  #flightOf(client: Client, { ttlMs, maxHoldMs }: FlightRequest): SingleFlight {
+    const flights = this.#flights.get(client) ?? new Map<string, SingleFlight>();
+    const id = `${ttlMs} ${maxHoldMs}`;
+    const flight = flights.get(id) ?? singleFlight(client.lock, { ttl: ttlMs, maxHold: maxHoldMs });
+    this.#flights.set(client, flights.set(id, flight));
+    return flight;
+  }
+
+  async #read(name: string): Promise<string | null> {
+    const entry = this.#cache.get(name);
+    const value = entry !== undefined && entry.expiresMs > this.environment.nowMs ? entry.value : null;
+    await sleep(CACHE_LATENCY_MS);
+    return value;
+  }
+
+  #finishComputation(name: string, { outcome }: FlightRequest): string | null {
+    if (outcome === 'error') throw new CallbackError();
+    if (outcome === 'nothing') {
+      this.#emptyKeys.add(name);
+      return null;
+    }
+    this.#cache.set(name, { value: valueOf(name), expiresMs: this.environment.nowMs + CACHE_TTL_MS });
+    return valueOf(name);
+  }
+}
+
+/** A process that runs for leader. */
+export interface Candidate {
+  readonly client: Client;
+  readonly cancel: AbortController;
+  /** Whether the campaign has been cancelled, or its lock closed. */
+  readonly isStopped: () => boolean;
+  readonly isLeading: boolean;
+}
+
+/** The error that a callback throws on purpose. */
+export class CallbackError extends Error {}
+
+const valueOf = (name: string): string => `the value of ${name}`;
+
+/** Resolves after a time, or as soon as the signal fires. */
+function sleep(ms: number, signal?: CancelSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (ms !== Infinity) setTimeout(resolve, ms);
+    if (signal?.aborted === true) resolve();
+    signal?.addEventListener('abort', () => resolve());
+  });
+}
+
+const LEADER_KEY = 'leader';
+
+const CAMPAIGN_CODES: readonly unknown[] = ['NOT_OPENED', 'NOT_A_MASTER'];
+
+/** A job keeps trying for this long during an outage. No job with `retry` has a longer period in a schedule. */
+const MAX_JOB_WAIT_MS = 30_000;
+
+/** The time that a call may need to open the lock, for its last attempt and the pause before it, and to release. */
+const OVERHEAD_MS = OPEN_MS + 8 * NODE_TIMEOUT_MS;
+
+const CACHE_LATENCY_MS = 1;
+
+/** Short enough that a schedule needs several computations. */
+const CACHE_TTL_MS = 1500;

@@ -1,0 +1,13 @@
+import type { Schedule, Step } from './Schedule';
+
+/** What a schedule is about, in words that complete "N schedules ...". The soak counts the schedules of each topic. */
+export function topicsOf({ steps }: Schedule): readonly string[] {
+  const has = (kind: Step['kind']): boolean => steps.some((step) => step.kind === kind);
+  const movesToSpare = steps.some((step) => step.kind === 'move-name' && step.server === 'used');
+  const topics = {
+    'use oncePer, campaign and singleFlight': has('once-per') && has('campaign') && has('flight'),
+    'move names to servers that were used before': movesToSpare || has('move-all-names'),
+    'leave the masters idle between short processes': has('idle') || has('stop-masters'),
+  };
+  return Object.entries(topics).flatMap(([topic, applies]) => (applies ? [topic] : []));
+}
