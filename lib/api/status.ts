@@ -33,8 +33,8 @@ export interface MasterStatus {
   /** When `lastError` occurred, by this process's clock, in ISO 8601 format. Null if `lastError` is null. */
   readonly lastErrorAt: string | null;
   /**
-   * The server's `maxmemory-policy`. With any value but `noeviction`, Redis can evict a held lock. Null until the first
-   * connection.
+   * The server's `maxmemory-policy`. With any value but `noeviction`, Redis can evict a held lock. Null if it is
+   * unknown: before the first connection, and if the server does not report it. Many hosted services evict by default.
    */
   readonly maxmemoryPolicy: string | null;
 }

@@ -24,7 +24,15 @@ export function warnAboutServer(
   warn: (message: string, cause?: string) => void,
 ): void {
   const { runId, maxmemoryPolicy: policy } = server;
-  if (policy !== 'noeviction') {
+  // If INFO is denied, the handshake has already warned that the policy cannot be checked.
+  if (policy === null && server.allowsInfo) {
+    warn(
+      `The eviction policy of Redis master ${label} is unknown, because the server does not report it. Many hosted services ` +
+        'evict keys by default, including held locks, so make sure that maxmemory-policy is noeviction',
+      `unknown eviction ${runId}`,
+    );
+  }
+  if (policy !== null && policy !== 'noeviction') {
     warn(
       `Redis master ${label} may evict locks when it is full, because its maxmemory-policy is ${policy}. Set it to noeviction`,
       `eviction ${runId}`,
