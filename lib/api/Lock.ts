@@ -16,7 +16,7 @@ import type { CloseOptions } from './options';
 import { WARN, warnOfIgnoredContext } from './optionsArgument';
 import type { Session } from './Session';
 import type { LockStatus } from './status';
-import { checkKeyArgument, checkListArguments } from './argumentOrder';
+import { parseKeyArguments, parseListArguments } from './argumentOrder';
 import { checkReservedNames } from './validation';
 
 /** The lock interface of Pip.Services. A lock is identified by its key, and expires after its TTL. */
@@ -176,13 +176,13 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
 
   /**
    * Asks every master who holds a key, for how much longer, and who is waiting for it. It changes no lock, and opens the
-   * connections if necessary.
+   * connections if necessary. Call it as `inspect(key)` or `inspect(context, key)`.
    *
    * @throws `BAD_KEY` for an invalid key, and `NOT_OPENED` after `close`
    * @throws `NO_QUORUM` or a `ConfigException` if the connections cannot be opened
    */
-  async inspect(context: ContextLike, key: string): Promise<LockInfo> {
-    checkKeyArgument(context, key, 'inspect');
+  async inspect(...args: [key: string] | [context: ContextLike, key: string]): Promise<LockInfo> {
+    const { context, key } = parseKeyArguments(args);
     return inspectKey(await this[SESSION_FOR_CALL](context, null), key);
   }
 
@@ -190,26 +190,31 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
    * Lists the held keys with their holders, up to 1,000 of them. Each master scans all of its keys, so avoid calling this on
    * a request path. It opens the connections if necessary.
    *
-   * @param pattern a Redis glob pattern, without `options.key_prefix`. Default: all keys
+   * Call it as `list()`, `list({ pattern })` or `list(context, pattern)`. The pattern is a Redis glob pattern without
+   * `options.key_prefix`, and by default matches all keys.
+   *
    * @throws `NO_QUORUM` if too few masters answer
    * @throws `BAD_KEY` for an invalid pattern, `NOT_OPENED` after `close`, and a `ConfigException` for an invalid configuration
    */
-  async list(context: ContextLike, pattern = '*'): Promise<readonly LockInfo[]> {
-    checkListArguments(context, pattern);
+  async list(
+    ...args: [options?: { readonly pattern?: string | null | undefined }] | [context: ContextLike, pattern?: string | undefined]
+  ): Promise<readonly LockInfo[]> {
+    const { context, pattern } = parseListArguments(args);
     return listLocks(await this[SESSION_FOR_CALL](context, null), context, pattern);
   }
 
   /**
    * Releases a key, whoever holds it, so that the next waiter gets it at once. The previous holder may still be working, and
-   * finds out only at its next renewal. Stop it first, or protect the data with fencing tokens.
+   * finds out only at its next renewal. Stop it first, or protect the data with fencing tokens. Call it as
+   * `forceRelease(key)` or `forceRelease(context, key)`.
    *
    * @returns the holders that lost the lock, or an empty list if the key was free
    * @throws `NO_QUORUM` if too few masters answer. The call may be repeated
    * @throws `BAD_KEY` if the key is invalid or holds data that is not a lock of this library
    * @throws `NOT_OPENED` after `close`, and a `ConfigException` for an invalid configuration
    */
-  async forceRelease(context: ContextLike, key: string): Promise<readonly LockHolder[]> {
-    checkKeyArgument(context, key, 'forceRelease');
+  async forceRelease(...args: [key: string] | [context: ContextLike, key: string]): Promise<readonly LockHolder[]> {
+    const { context, key } = parseKeyArguments(args);
     const session = await this[SESSION_FOR_CALL](context, null);
     checkReservedNames(context, [key], session.options);
     return forceRelease(session, context, key);

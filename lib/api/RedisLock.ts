@@ -5,11 +5,12 @@ import type { ContextLike } from '../contract/Context';
 import type { Lease } from '../lease/Lease';
 import type { LeaseHandover } from '../lease/leaseData';
 import { READER } from '../protocol/lockKinds';
+import { traceWait } from '../observe/telemetry';
 import { Lock, type ILock } from './Lock';
 import { createMutex, createSemaphore, type Locker } from './Locker';
 import { buildAcquireRequest, buildLeasePolicy } from './acquireRequest';
 import { checkOptions } from './checkOptions';
-import { LIFECYCLE } from './internalMembers';
+import { LIFECYCLE, SESSION_FOR_CALL } from './internalMembers';
 import type {
   AdoptOptions,
   Fenced,
@@ -23,7 +24,7 @@ import type {
   TryLeaseOptions,
 } from './options';
 import { normalizeOptionsArgument, WARN, warnOfTrailingSignal } from './optionsArgument';
-import { checkArgumentOrder, checkCallback } from './argumentOrder';
+import { checkArgumentOrder, checkCallback, splitAdoptArguments } from './argumentOrder';
 import { checkHandover, checkKeys, checkReservedNames } from './validation';
 import { acquire, runWithLease, tryAcquire } from './withLock';
 
@@ -100,7 +101,7 @@ export class RedisLock extends Lock implements ILock {
    */
   tryAcquireLock(context: ContextLike, key: string, ttl: number): Promise<boolean>;
   async tryAcquireLock(context: ContextLike, key: string, ttl: number, extra?: unknown): Promise<boolean> {
-    checkArgumentOrder(context, key, 'tryAcquireLock', ttl);
+    checkArgumentOrder(context, key, 'tryAcquireLock');
     if (isPresent(extra)) {
       this[WARN](
         'tryAcquireLock() ignores its fourth argument, because it makes one attempt. To wait, use acquireLock()',
@@ -131,7 +132,7 @@ export class RedisLock extends Lock implements ILock {
     timeout?: number | null,
     signal?: CancelSignal | null,
   ): Promise<void> {
-    checkArgumentOrder(context, key, 'acquireLock', ttl);
+    checkArgumentOrder(context, key, 'acquireLock');
     const lease = await this.acquireLease(context, key, ttl, { timeout, signal });
     this[LIFECYCLE].openOrDrainingSession?.leases.bindKey(key, lease);
   }
@@ -154,8 +155,7 @@ export class RedisLock extends Lock implements ILock {
     timeout?: number | null,
     signal?: CancelSignal | null,
   ): Promise<void> {
-    // The TTL is optional here, so a number as the key does not show that the context is missing. A list as the context does.
-    checkArgumentOrder(context, key, 'acquire', ttl ?? 0);
+    checkArgumentOrder(context, key, 'acquire');
     if (isPresent(ttl)) return this.acquireLock(context, key, ttl, timeout, signal);
     const { options } = this[LIFECYCLE].openOrDrainingSession ?? this[LIFECYCLE].requireSession(context);
     return this.acquireLock(context, key, options.ttlMs, timeout, signal);
@@ -216,11 +216,12 @@ export class RedisLock extends Lock implements ILock {
     ttl: number,
     options: TryLeaseOptions | null = null,
   ): Promise<Lease | null> {
-    checkArgumentOrder(context, keys, 'tryAcquireLease', ttl);
+    checkArgumentOrder(context, keys, 'tryAcquireLease');
     const given = normalizeOptionsArgument(this, options ?? {}, 'tryAcquireLease');
     checkOptions(context, given, 'tryAcquireLease');
     const once = { timeout: 0, ...given };
-    return tryAcquire(this[LIFECYCLE], 'wait', buildAcquireRequest(context, checkKeys(context, keys), ttl, once));
+    const request = buildAcquireRequest(context, checkKeys(context, keys), ttl, once);
+    return traceWait(request, () => tryAcquire(this[LIFECYCLE], 'wait', request));
   }
 
   /**
@@ -255,10 +256,11 @@ export class RedisLock extends Lock implements ILock {
     extra?: unknown,
   ): Promise<Lease> {
     warnOfTrailingSignal(this, extra, 'acquireLease');
-    checkArgumentOrder(context, keys, 'acquireLease', ttl);
+    checkArgumentOrder(context, keys, 'acquireLease');
     const given = normalizeOptionsArgument(this, options ?? {}, 'acquireLease');
     checkOptions(context, given, 'acquireLease');
-    return acquire(this[LIFECYCLE], 'wait', buildAcquireRequest(context, checkKeys(context, keys), ttl, given));
+    const request = buildAcquireRequest(context, checkKeys(context, keys), ttl, given);
+    return traceWait(request, () => acquire(this[LIFECYCLE], 'wait', request));
   }
 
   /**
@@ -327,7 +329,7 @@ export class RedisLock extends Lock implements ILock {
     ttl: number,
     ...rest: [LeaseOptions | null, (lease: FencedLease) => T | Promise<T>] | [(lease: FencedLease) => T | Promise<T>]
   ): Promise<T> {
-    checkArgumentOrder(context, keys, 'withLock', ttl);
+    checkArgumentOrder(context, keys, 'withLock');
     const [given, work] = rest.length === 1 ? [null, rest[0]] : rest;
     checkCallback(context, work);
     const options = normalizeOptionsArgument(this, given ?? {}, 'RedisLock.withLock');
@@ -342,22 +344,24 @@ export class RedisLock extends Lock implements ILock {
    * Takes over a lock that a lease gave up with `handOver()`, in this process or another, and restarts its TTL. The new
    * lease keeps the fencing token, and is renewed only with `autoRenew`.
    *
-   * @param handedOver the result of `handOver()`
-   * @param options `maxHold` counts from the adoption
+   * Call it as `adoptLease(handedOver, options)`, which opens the connections if necessary, or with a context first, which
+   * needs `open`. `handedOver` is the result of `handOver()`, and the option `maxHold` counts from the adoption.
+   *
    * @throws `LOCK_LOST` if the lock has expired or another process has adopted it
    * @throws `NO_QUORUM` if too few masters are available. The same instance may try again
-   * @throws `NOT_OPENED` before `open` or after `close`, and `CLOSED` if `close` interrupts the call
+   * @throws `NOT_OPENED` after `close`, or with a context before `open`, and `CLOSED` if `close` interrupts the call
    * @throws `BAD_KEY`, `BAD_TTL` or `BAD_OPTION` for invalid arguments
    */
   async adoptLease(
-    context: ContextLike,
-    handedOver: LeaseHandover,
-    options: AdoptOptions | null = null,
+    ...args:
+      | [handedOver: LeaseHandover, options?: AdoptOptions | null | undefined]
+      | [context: ContextLike, handedOver: LeaseHandover, options?: AdoptOptions | null | undefined]
   ): Promise<Lease> {
-    const given = normalizeOptionsArgument(this, options ?? {}, 'adoptLease');
+    const { hasContext, context, handedOver, options } = splitAdoptArguments(args);
+    const given = normalizeOptionsArgument(this, options, 'adoptLease');
     checkOptions(context, given, 'adoptLease');
     const checked = checkHandover(context, handedOver);
-    const session = this[LIFECYCLE].requireSession(context);
+    const session = hasContext ? this[LIFECYCLE].requireSession(context) : await this[SESSION_FOR_CALL](context, null);
     checkReservedNames(context, checked.keys, session.options);
     return session.adoptions.adopt(context, checked, buildLeasePolicy(given, checked.ttl));
   }

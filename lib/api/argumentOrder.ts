@@ -1,82 +1,84 @@
 /**
- * Recognizes arguments that are in the wrong order, and says what to write instead. The Pip.Services methods take a context
- * first, which users of other lock libraries do not expect: `redlock` takes the keys first and the TTL second.
+ * Handles the context that the Pip.Services methods take first, and that users of other lock libraries do not expect. The
+ * methods that acquire a lock reject a call without one, and the others accept it.
  */
 import { BadRequestException, ConfigException } from 'pip-services4-commons-node';
 import { toDisplayText } from '../contract/argumentChecks';
-import { type ContextLike, traceIdOf } from '../contract/Context';
+import { type ContextLike, plainObjectKeys, traceIdOf } from '../contract/Context';
 import { ErrorCode } from '../contract/ErrorCode';
-import { printable, quoteKey } from '../contract/printable';
+import { printable } from '../contract/printable';
+import type { LeaseHandover } from '../lease/leaseData';
+import type { AdoptOptions } from './options';
 import { checkKeys } from './validation';
 
-type Call =
-  'acquire' | 'tryAcquireLock' | 'acquireLock' | 'releaseLock' | 'tryAcquireLease' | 'acquireLease' | 'withLock';
-
-/** A suggested call that is longer than this is shown with placeholders instead of the caller's keys. */
-const MAX_SUGGESTION_LENGTH = 100;
-
-const takesSingleKey = (call: Call): boolean => call === 'acquire' || /(?:acquire|release)Lock$/i.test(call);
+/** The correct form of each call, and whether it takes a list of keys. */
+const CALLS = {
+  // A caller of `acquire(keys, ttl)` comes from `redlock`, and expects an object that it can release.
+  acquire: { form: 'acquireLease(null, keys, ttl)', takesList: false },
+  acquireLock: { form: 'acquireLock(null, key, ttl), or acquireLease() for several keys', takesList: false },
+  tryAcquireLock: { form: 'tryAcquireLock(null, key, ttl), or tryAcquireLease() for several keys', takesList: false },
+  releaseLock: { form: 'releaseLock(null, key)', takesList: false },
+  acquireLease: { form: 'acquireLease(null, keys, ttl)', takesList: true },
+  tryAcquireLease: { form: 'tryAcquireLease(null, keys, ttl)', takesList: true },
+  withLock: { form: 'withLock(null, keys, ttl, work)', takesList: true },
+};
 
 /** @throws BAD_KEY if the key is missing, or was passed in place of the context */
-export function checkArgumentOrder(context: ContextLike, key: unknown, call: Call, ttl?: unknown): void {
+export function checkArgumentOrder(context: ContextLike, key: unknown, call: keyof typeof CALLS): void {
+  const { form, takesList } = CALLS[call];
   const isContextAList = Array.isArray(context);
-  if (!isContextAList && (typeof key === 'string' || (Array.isArray(key) && !takesSingleKey(call)))) return;
+  if (!isContextAList && (typeof key === 'string' || (takesList && Array.isArray(key)))) return;
   const keyProblem = `the key is ${typeof key === 'number' ? 'the number ' : ''}${toDisplayText(key)}`;
-  const problem = isContextAList ? 'it got a list as the context' : keyProblem;
-  const message = `${call}() takes a context first and the key second, but ${printable(problem.slice(0, 80))}`;
-  // A caller of `acquire(keys, ttl)` comes from `redlock`, and expects an object that it can release.
-  const suggestion = suggestCall(context, key, call === 'acquire' ? 'acquireLease' : call, ttl);
-  throw new BadRequestException(traceIdOf(context), ErrorCode.BAD_KEY, `${message}: write ${suggestion}`);
-}
-
-/** The call that was probably meant, with the caller's own keys and TTL if they can be recognized. */
-function suggestCall(context: unknown, key: unknown, call: Call, ttl: unknown): string {
-  const isSingleKey = takesSingleKey(call);
-  const end = call === 'withLock' ? ', work)' : ')';
-  const generic = `${call}(null, ${isSingleKey ? 'key' : 'keys'}${call === 'releaseLock' ? '' : ', ttl'}${end}`;
-  const intended = guessIntendedArguments(context, key, call, ttl);
-  if (intended === null) return generic;
-  const needsLease = isSingleKey && intended.keys.length > 1;
-  const keysText = JSON.stringify(isSingleKey && !needsLease ? intended.keys[0] : intended.keys);
-  const ttlText = typeof intended.ttl === 'number' ? `, ${intended.ttl}` : '';
-  const suggestion = `${needsLease ? 'acquireLease' : call}(null, ${keysText}${ttlText}${end}`;
-  return suggestion.length > MAX_SUGGESTION_LENGTH ? generic : suggestion;
-}
-
-function guessIntendedArguments(
-  context: unknown,
-  key: unknown,
-  call: Call,
-  ttl: unknown,
-): { readonly keys: readonly unknown[]; readonly ttl: unknown } | null {
-  // A number in second position is the TTL, unless another number follows it. Then it was probably meant as the key.
-  const isTtlSecond = typeof key === 'number' && (Array.isArray(context) || typeof ttl !== 'number');
-  const isContextOmitted = call === 'releaseLock' ? key === undefined : isTtlSecond;
-  const keys: unknown = isContextOmitted ? [context].flat() : key;
-  if (!Array.isArray(keys) || keys.length === 0 || !keys.every((name) => typeof name === 'string')) return null;
-  return { keys, ttl: isContextOmitted ? key : ttl };
+  const problem = printable(isContextAList ? 'it got a list as the context' : keyProblem.slice(0, 80));
+  const message = `${call}() takes a context first and the key second, but ${problem}: write ${form}`;
+  throw new BadRequestException(traceIdOf(context), ErrorCode.BAD_KEY, message);
 }
 
 /**
- * Checks the arguments of `list`. A pattern that is passed as the context would be ignored, and every lock would be listed.
+ * The arguments of `inspect` and `forceRelease`. Their number decides, so that a key which is undefined by mistake does not
+ * make `forceRelease` take the trace id for the key.
  *
  * @throws BAD_KEY
  */
-export function checkListArguments(context: ContextLike, pattern: string): void {
+export function parseKeyArguments(args: readonly unknown[]): { readonly context: ContextLike; readonly key: string } {
+  const [context, key] = (args.length === 1 ? [null, args[0]] : args) as [ContextLike, string];
+  checkKeys(context, [key]);
+  return { context, key };
+}
+
+/** @throws BAD_KEY, also for a pattern in place of the context, where it would be ignored and every lock would be listed */
+export function parseListArguments(args: readonly unknown[]): {
+  readonly context: ContextLike;
+  readonly pattern: string;
+} {
+  const [first, second] = args;
+  const hasOptions = second === undefined && plainObjectKeys(first).includes('pattern');
+  const [context, pattern = '*'] = (hasOptions ? [null, (first as { pattern: unknown }).pattern ?? '*'] : args) as [
+    ContextLike,
+    string?,
+  ];
   checkKeys(context, [pattern]);
   // `list('*')` is accepted, because it returns what its caller expects.
-  if (typeof context !== 'string' || context === '*' || !/[*?[]/.test(context)) return;
-  const message = `list() takes a context first and the pattern second: write list(null, ${JSON.stringify(context)})`;
+  if (typeof context !== 'string' || context === '*' || !/[*?[]/.test(context)) return { context, pattern };
+  const message = `list() takes a string as a trace id: write list({ pattern: ${JSON.stringify(context)} })`;
   throw new BadRequestException(undefined, ErrorCode.BAD_KEY, message);
 }
 
-/** Checks the key of `inspect` or `forceRelease`, which callers often pass in place of the context. */
-export function checkKeyArgument(context: ContextLike, key: string, call: 'inspect' | 'forceRelease'): void {
-  if (key === undefined && typeof context === 'string') {
-    const message = `${call}() takes a context first and the key second: write ${call}(null, ${quoteKey(context)})`;
-    throw new BadRequestException(traceIdOf(context), ErrorCode.BAD_KEY, message).withDetails('key', 'undefined');
-  }
-  checkKeys(context, [key]);
+/** The arguments of `adoptLease`, which the caller still has to check. */
+export function splitAdoptArguments(args: readonly unknown[]): {
+  readonly hasContext: boolean;
+  readonly context: ContextLike;
+  readonly handedOver: LeaseHandover;
+  readonly options: AdoptOptions;
+} {
+  const isHandover = (value: unknown): boolean => typeof value === 'object' && value !== null && 'token' in value;
+  const hasContext = !isHandover(args[0]) || isHandover(args[1]);
+  const [context, handedOver, options] = (hasContext ? args : [null, ...args]) as [
+    ContextLike,
+    LeaseHandover,
+    AdoptOptions?,
+  ];
+  return { hasContext, context, handedOver, options: options ?? {} };
 }
 
 /**

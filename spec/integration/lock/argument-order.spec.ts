@@ -17,23 +17,23 @@ describe('Arguments in the order that the redlock package uses', () => {
   });
 
   const calls: readonly (readonly [line: string, call: () => Promise<unknown>])[] = [
-    ['acquireLock(null, "a", 1000)', () => lock.acquireLock(untyped(['a']), untyped(1000), untyped(undefined))],
-    ['acquireLock(null, "a", 1000)', () => lock.acquireLock('a', untyped(1000), untyped(undefined))],
-    ['acquireLease(null, ["a"], 1000)', () => lock.acquire(untyped(['a']), untyped(1000))],
+    ['acquireLock(null, key, ttl)', () => lock.acquireLock(untyped(['a']), untyped(1000), untyped(undefined))],
+    ['acquireLock(null, key, ttl)', () => lock.acquireLock('a', untyped(1000), untyped(undefined))],
+    ['acquireLease(null, keys, ttl)', () => lock.acquire(untyped(['a']), untyped(1000))],
     [
-      'acquireLease(null, ["a","b"], 1000)',
+      'acquireLease() for several keys',
       () => lock.acquireLock(untyped(['a', 'b']), untyped(1000), untyped(undefined)),
     ],
-    ['acquireLease(null, ["a","b"], 1000)', () => lock.acquireLock(null, untyped(['a', 'b']), 1000)],
-    ['tryAcquireLock(null, "a", 1000)', () => lock.tryAcquireLock(untyped(['a']), untyped(1000), untyped({}))],
-    ['releaseLock(null, "a")', () => lock.releaseLock(untyped(['a']), untyped(undefined))],
-    ['acquireLease(null, ["a"], 1000)', () => lock.acquireLease(untyped(['a']), untyped(1000), untyped(undefined))],
-    ['tryAcquireLease(null, ["a"], 1000)', () => lock.tryAcquireLease(untyped(['a']), untyped(1000), untyped({}))],
+    ['acquireLease() for several keys', () => lock.acquireLock(null, untyped(['a', 'b']), 1000)],
+    ['tryAcquireLock(null, key, ttl)', () => lock.tryAcquireLock(untyped(['a']), untyped(1000), untyped({}))],
+    ['releaseLock(null, key)', () => lock.releaseLock(untyped(['a']), untyped(undefined))],
+    ['acquireLease(null, keys, ttl)', () => lock.acquireLease(untyped(['a']), untyped(1000), untyped(undefined))],
+    ['tryAcquireLease(null, keys, ttl)', () => lock.tryAcquireLease(untyped(['a']), untyped(1000), untyped({}))],
     [
-      'withLock(null, ["a"], 1000, work)',
+      'withLock(null, keys, ttl, work)',
       () => lock.withLock(untyped(['a']), untyped(1000), untyped(callback), untyped(undefined)),
     ],
-    ['withLock(null, ["a"], 1000, work)', () => lock.withLock(untyped(['a']), untyped(1000), untyped({}), callback)],
+    ['withLock(null, keys, ttl, work)', () => lock.withLock(untyped(['a']), untyped(1000), untyped({}), callback)],
     ['acquireLock(null, key, ttl)', () => lock.acquireLock(untyped(['a']), 'b', 1000)],
     ['acquireLock(null, key, ttl)', () => lock.acquireLock(untyped(['k'.repeat(500)]), untyped(1000), 1000)],
     ['withLock(null, keys, ttl, work)', () => lock.withLock(null, untyped(callback), 1000, callback)],
@@ -42,7 +42,7 @@ describe('Arguments in the order that the redlock package uses', () => {
     it(`are rejected with BAD_KEY, which suggests the correct call: ${line} (${index + 1})`, async () => {
       const { message } = await thrownBy(call(), BadRequestException, 'BAD_KEY');
 
-      expect(message).to.satisfy((text: string) => text.endsWith(`write ${line}`));
+      expect(message).to.include(line);
       expect(message.length).to.be.below(220);
     });
   }
@@ -77,13 +77,6 @@ describe('Arguments in the order that the redlock package uses', () => {
       expect(await lock.tryAcquireLock(untyped(context), 'key', LONG)).to.equal(true);
       await lock.releaseLock(untyped(context), 'key');
     }
-  });
-
-  it('are rejected when adoptLease has no context', async () => {
-    const lease = await lock.acquireLease(null, 'key', LONG);
-    const missing = lock.adoptLease(untyped(lease.handOver()), untyped(undefined));
-
-    await thrownBy(missing, BadRequestException, 'BAD_KEY');
   });
 });
 
