@@ -90,6 +90,11 @@ interface Demand {
 }
 
 export class Lifecycle {
+  /**
+   * Set by the subcommands for operators. Empty masters may have lost locks that an unreachable one still has, so a process
+   * that was started to find out what is wrong must not declare them a new installation.
+   */
+  isOnlyLooking = false;
   #state: State = { kind: 'closed' };
   #closing = new AbortController();
   readonly #openCalls = new Set<Waiter>();
@@ -297,7 +302,8 @@ export class Lifecycle {
       if (progress.isOverdue && this.owner.config() !== config) return false;
       return this.#reviewWaiters(progress, progress.lacksQuorum || performance.now() >= presumedDownMs);
     };
-    const request = { context, config, references: this.owner.references(), signal: cancel.signal };
+    const { isOnlyLooking } = this;
+    const request = { context, config, references: this.owner.references(), signal: cancel.signal, isOnlyLooking };
     // The connections outlive the request that opens them.
     const opened = runDetached(openSession, { ...request, onNoQuorum: keepStatus, shouldContinue });
     const end = (next: State, isOutage: boolean): void => {

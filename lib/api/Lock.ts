@@ -7,6 +7,7 @@ import type { CancelSignal } from '../contract/CancelSignal';
 import type { IConfigurable, IOpenable, IReferenceable } from '../contract/component';
 import type { ContextLike } from '../contract/Context';
 import type { IReferences } from '../contract/References';
+import { startCounters } from '../observe/metrics';
 import { Observer } from '../observe/Observer';
 import { forceRelease, inspectKey, listLocks, type LockHolder, type LockInfo } from './inspection';
 import { CLOSING, LIFECYCLE, OPTIONS, SESSION_FOR_CALL } from './internalMembers';
@@ -63,11 +64,11 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
    *
    * @param config one URI, several separated by commas, a list of URIs or clients, or a configuration object. Omit it to
    *   call {@link configure} later
-   * @param options the `options` section, if `config` has none
+   * @param options the `options` section, if `config` has none. A `credential` is not an option, and belongs in `config`
    * @throws `BAD_OPTION` or `BAD_CONNECTION` if a setting is invalid. The message names the setting
    */
   constructor(config: RedisLockConfigSource | null = null, options: (RedisLockOptions & RetrySettings) | null = null) {
-    if (config !== null || options !== null) this.#config = parseConfig(config ?? {}, options);
+    if (config !== null || options !== null) this.#setConfig(parseConfig(config ?? {}, options));
   }
 
   /** @internal */
@@ -104,8 +105,15 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
   configure(config: RedisLockConfigSource): void;
   configure(config: RedisLockConfigSource, ...extraArguments: readonly unknown[]): void {
     rejectMisplacedSettings(extraArguments, 'configure');
-    this.#config = parseConfig(config);
+    this.#setConfig(parseConfig(config));
+  }
+
+  #setConfig(config: LockConfig): void {
+    this.#config = config;
     this.#lifecycle.forgetOutage();
+    // The first call may fail to open the lock, and an alert sees that only if the counter was 0 at an earlier scrape.
+    const { counters } = config.observers();
+    if (counters !== null) startCounters(counters);
   }
 
   /** Sets the Pip.Services discovery services, credential stores, loggers, counters and tracers for the next `open`. */
@@ -147,7 +155,7 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
   }
 
   #log(message: string): void {
-    new Observer(this.#references, this.#config.name, this.#config.logger()).emit({
+    new Observer(this.#references, this.#config.name, this.#config.observers()).emit({
       kind: 'warning',
       context: null,
       message,

@@ -19,6 +19,7 @@ interface OpenRequest {
   readonly config: LockConfig;
   readonly references: IReferences | null;
   readonly signal: AbortSignal;
+  readonly isOnlyLooking: boolean;
   /** Receives the state of the masters if they did not reach a quorum, and while the attempt is overdue. */
   readonly onNoQuorum: (status: LockStatus) => void;
   /** Is asked repeatedly while there is no quorum, and decides whether to keep waiting for one. */
@@ -33,7 +34,7 @@ interface OpenRequest {
 export async function openSession(request: OpenRequest): Promise<Session> {
   const { context, config, references, signal, onNoQuorum, shouldContinue } = request;
   const startedMs = performance.now();
-  const observer = new Observer(references, config.name, config.logger());
+  const observer = new Observer(references, config.name, config.observers());
   const warn = (message: string | null): void => {
     if (message !== null) observer.emit({ kind: 'warning', context, message });
   };
@@ -47,7 +48,7 @@ export async function openSession(request: OpenRequest): Promise<Session> {
     const mayChange = config.connections.some(({ endpoint, tls }) => endpoint === null || tls !== null);
     const resolve = mayChange ? (ended: AbortSignal) => resolveMasters(context, config, references, ended) : null;
     const size = quorumSize(config.options, endpoints.length);
-    const masterSet = new MasterSet(endpoints, size, config.options, observer, resolve);
+    const masterSet = new MasterSet(endpoints, size, config.options, observer, resolve, request.isOnlyLooking);
     const reportStatus = (): void =>
       onNoQuorum({ ...NOT_OPEN_STATUS, quorum: masterSet.quorum, masters: masterSet.masters.map(masterStatus) });
     try {

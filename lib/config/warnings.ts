@@ -4,7 +4,7 @@ import { IN_QUOTES, configError } from '../contract/configErrors';
 import { type ConfigSource, flattenSettings } from '../contract/ConfigParams';
 import { ErrorCode } from '../contract/ErrorCode';
 import { printable } from '../contract/printable';
-import { CREDENTIAL_KEYS } from './credentials';
+import { AUTH_KEYS, CREDENTIAL_KEYS } from './credentials';
 import { SAFETY_DEFAULTS, OPTION_KEYS } from './LockOptions';
 import { labelOf, type MasterEndpoint } from './MasterEndpoint';
 import { DEFAULT_PORT } from './redisUri';
@@ -16,6 +16,15 @@ import { isTlsFlag } from './tls';
  * Invalid entries are reported when the list is read.
  */
 const LIST_ENTRY = /^(?:(cluster|sentinels)(?:\.\d+)?(?:\.host|\.port)?|((?:tls|ssl)\.(?:ca|cert|key))\..*)$/;
+
+/** What is wrong with a value for `logger` or `counters` that is still in the configuration once it has been flattened. */
+const MISUSED_OBJECTS = new Map([
+  [
+    'logger',
+    'it is not a logger. For logging, set options.logger to console, a pino or winston logger, or another object with a warn method',
+  ],
+  ['counters', 'it has none of the methods increment, last and stats. For metrics, set options.counters to an object with them'],
+]);
 
 function isKnown(key: string, known: readonly string[]): boolean {
   if (known.includes(key.replace(LIST_ENTRY, '$1$2'))) return true;
@@ -42,14 +51,17 @@ export function unknownKeyWarnings(
   const ignored = filled.filter((key) => !isKnown(reportedName(key), known));
   if (known !== CREDENTIAL_KEYS) for (const key of ignored) rejectMisspeltSetting(section, key, [...known, ...options]);
   return [...new Set(ignored.map(reportedName))].map((name) => {
-    if (name === 'logger' || name.startsWith('logger.')) {
-      return `${section.fullKey('logger')} is ignored because it is not a logger. For logging, set options.logger to console, a pino or winston logger, or another object with a warn method`;
+    const [first = name] = name.split('.');
+    const problem = MISUSED_OBJECTS.get(first);
+    if (problem !== undefined) return `${section.fullKey(first)} is ignored because ${problem}`;
+    if (section.path === 'options' && ['credential', 'credentials', ...AUTH_KEYS].includes(first)) {
+      return `${printable(section.fullKey(name))} is ignored, so the lock does not authenticate with it. Put it beside the connections, as in new RedisLock({ connections, credential: { username, password } })`;
     }
     const option = options.find((candidate) => normalizeKey(candidate) === normalizeKey(name));
     const suggestion = option === undefined ? closestKey(name, known) : `options.${option}`;
     const generalAdvice =
       section.path === 'options'
-        ? `. The options are ${OPTION_KEYS.join(', ')}, logger`
+        ? `. The options are ${OPTION_KEYS.join(', ')}, logger, counters`
         : '. Check its spelling, or remove it';
     const hint = suggestion === null ? generalAdvice : `: did you mean \`${section.fullKey(suggestion)}\`?`;
     return `${printable(section.fullKey(name))} is not a known setting and is ignored${hint}`;

@@ -1,37 +1,48 @@
 /** Connects a lock's events to the application's loggers, counters and tracers. */
 import { Descriptor } from '../contract/Descriptor';
 import { findComponents, type IReferences } from '../contract/References';
-import type { ICounters, ILogger, ITracer } from '../contract/component';
+import type { ILogger, ITracer } from '../contract/component';
 import { diagnosticsChannelSink, tracerSink } from './tracing';
 import { ignoreRejection, type EventSink, type Gauges, type LockEvent } from './LockEvent';
 import { loggerSink, plainLoggerSink, type PlainLogger, processWarningSink } from './logging';
-import { countersSink } from './metrics';
+import { limitLosses } from './lossLimit';
+import { countersSink, type PlainCounters, startCounters } from './metrics';
+import { instrumentation } from './telemetry';
 
 const GAUGE_INTERVAL_MS = 10_000;
 
+/** The options `logger` and `counters`. */
+export interface ObserverOptions {
+  readonly logger: PlainLogger | null;
+  readonly counters: PlainCounters | null;
+}
+
 /**
- * Passes each event to every logger, counter and tracer in the references, and to the diagnostics channels. Their
- * errors are ignored, because a broken logger must not make a lock operation fail.
+ * Passes each event to every logger, counter and tracer in the options and the references, to the diagnostics channels and
+ * to OpenTelemetry. Their errors are ignored, because a broken logger must not make a lock operation fail.
  */
 export class Observer {
   readonly #sinks: readonly EventSink[];
   readonly #hasCounters: boolean;
 
-  /**
-   * @param name the lock's name in log lines and gauges, or null if it has none
-   * @param logger the `logger` option
-   */
-  constructor(references: IReferences | null, name: string | null, logger: PlainLogger | null = null) {
+  /** @param name the lock's name in log lines and gauges, or null if it has none */
+  constructor(
+    references: IReferences | null,
+    private readonly name: string | null,
+    options: Partial<ObserverOptions> = {},
+  ) {
     const prefix = name === null ? '' : `${name}: `;
     const find = <T>(type: string) => findComponents<T>(references, new Descriptor('*', type, '*', '*', '1.0'));
     const logs = find<ILogger>('logger').map((component) => loggerSink(component, prefix));
-    if (logger !== null) logs.push(plainLoggerSink(logger, prefix));
-    const counters = find<ICounters>('counters');
+    if (options.logger) logs.push(plainLoggerSink(options.logger, prefix));
+    const counters = [...new Set([...find<PlainCounters>('counters'), ...(options.counters ? [options.counters] : [])])];
+    counters.forEach(startCounters);
     this.#sinks = [
-      ...(logs.length === 0 ? [processWarningSink(prefix)] : logs),
+      ...(logs.length === 0 ? [processWarningSink(prefix)] : logs).map(limitLosses),
       ...counters.map((component) => countersSink(component, name)),
       ...find<ITracer>('tracer').map(tracerSink),
       diagnosticsChannelSink,
+      (event) => instrumentation.telemetry?.record(event, name),
     ];
     this.#hasCounters = counters.length > 0;
   }
@@ -47,16 +58,20 @@ export class Observer {
   }
 
   /**
-   * Samples the gauges now and then periodically. Does nothing if there are no counters.
+   * Samples the gauges now and then periodically, if there are counters. OpenTelemetry reads them when it collects.
    *
    * @returns a function that stops polling and takes a final sample
    */
   pollGauges(read: () => Gauges): () => void {
-    if (!this.#hasCounters) return () => {};
+    const openLock = { name: this.name, read };
+    instrumentation.openLocks.add(openLock);
+    const withdraw = (): void => void instrumentation.openLocks.delete(openLock);
+    if (!this.#hasCounters) return withdraw;
     const sample = (isFinal = false): void => this.emit({ kind: 'gauges', gauges: read(), isFinal });
     sample();
     const timer = setInterval(() => sample(), GAUGE_INTERVAL_MS).unref();
     return () => {
+      withdraw();
       clearInterval(timer);
       sample(true);
     };

@@ -78,6 +78,8 @@ export class MasterSet implements MasterOwner, VotingSet {
   /**
    * @param quorum how many masters must agree
    * @param resolve looks up the current endpoints of the configuration, or is null if they cannot change
+   * @param isOnlyLooking whether this process only reports the state of the masters, and must not set up empty ones while
+   *   another is unreachable
    */
   constructor(
     endpoints: readonly MasterEndpoint[],
@@ -85,6 +87,7 @@ export class MasterSet implements MasterOwner, VotingSet {
     private readonly options: LockOptions,
     private readonly observer: Observer,
     resolve: ((signal: AbortSignal) => Promise<readonly MasterEndpoint[]>) | null,
+    readonly isOnlyLooking = false,
   ) {
     const { nodeTimeoutMs, keyPrefix, notify } = options;
     this.masters = endpoints.map((endpoint) => new Master(endpoint, nodeTimeoutMs, this, memoryConnection));

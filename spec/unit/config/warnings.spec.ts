@@ -31,9 +31,9 @@ describe('The warnings about a configuration', () => {
       { options: { retryTimeout: 5, speed: 'hunter2', 'node-timeout': 1, nested: { ttl: 3 } } },
       [
         'options.retryTimeout is not a known setting and is ignored: did you mean `options.retry_timeout`?',
-        `options.speed is not a known setting and is ignored. The options are ${OPTION_KEYS.join(', ')}, logger`,
+        `options.speed is not a known setting and is ignored. The options are ${OPTION_KEYS.join(', ')}, logger, counters`,
         'options.node-timeout is not a known setting and is ignored: did you mean `options.node_timeout`?',
-        `options.nested.ttl is not a known setting and is ignored. The options are ${OPTION_KEYS.join(', ')}, logger`,
+        `options.nested.ttl is not a known setting and is ignored. The options are ${OPTION_KEYS.join(', ')}, logger, counters`,
       ],
     ],
     [
