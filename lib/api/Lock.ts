@@ -205,7 +205,9 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
    * @throws `BAD_KEY` for an invalid pattern, `NOT_OPENED` after `close`, and a `ConfigException` for an invalid configuration
    */
   async list(
-    ...args: [options?: { readonly pattern?: string | null | undefined }] | [context: ContextLike, pattern?: string | undefined]
+    ...args:
+      | [options?: { readonly pattern?: string | null | undefined }]
+      | [context: ContextLike, pattern?: string | undefined]
   ): Promise<readonly LockInfo[]> {
     const { context, pattern } = parseListArguments(args);
     return listLocks(await this[SESSION_FOR_CALL](context, null), context, pattern);

@@ -34,7 +34,7 @@ function extract<T>(source: ConfigSource, name: keyof typeof METHODS): { setting
   let settings = without(without(source, name), `options.${name}`);
   const { options } = settings as Settings;
   if (typeof options === 'object' && options !== null && name in options) {
-    settings = { ...settings, options: without(options, name) };
+    settings = { ...settings, options: without(options as ConfigSource, name) };
   }
   return { settings, value };
 }

@@ -23,7 +23,10 @@ const MISUSED_OBJECTS = new Map([
     'logger',
     'it is not a logger. For logging, set options.logger to console, a pino or winston logger, or another object with a warn method',
   ],
-  ['counters', 'it has none of the methods increment, last and stats. For metrics, set options.counters to an object with them'],
+  [
+    'counters',
+    'it has none of the methods increment, last and stats. For metrics, set options.counters to an object with them',
+  ],
 ]);
 
 function isKnown(key: string, known: readonly string[]): boolean {

@@ -35,7 +35,9 @@ export class Observer {
     const find = <T>(type: string) => findComponents<T>(references, new Descriptor('*', type, '*', '*', '1.0'));
     const logs = find<ILogger>('logger').map((component) => loggerSink(component, prefix));
     if (options.logger) logs.push(plainLoggerSink(options.logger, prefix));
-    const counters = [...new Set([...find<PlainCounters>('counters'), ...(options.counters ? [options.counters] : [])])];
+    const counters = [
+      ...new Set([...find<PlainCounters>('counters'), ...(options.counters ? [options.counters] : [])]),
+    ];
     counters.forEach(startCounters);
     this.#sinks = [
       ...(logs.length === 0 ? [processWarningSink(prefix)] : logs).map(limitLosses),

@@ -24,6 +24,8 @@ export function limitLosses(log: EventSink): EventSink {
     }
     if (lossesInWindow <= MAX_LOGGED_LOSSES) return log(event);
     if (lossesInWindow > MAX_LOGGED_LOSSES + 1) return;
-    return note(`More locks are being lost. Only ${MAX_LOGGED_LOSSES} per second are logged, but the metrics count all`);
+    return note(
+      `More locks are being lost. Only ${MAX_LOGGED_LOSSES} per second are logged, but the metrics count all`,
+    );
   };
 }

@@ -30,7 +30,9 @@ describe('A server that does not report its eviction policy', () => {
   });
 
   it('causes only the warning about INFO if that command is denied', async () => {
-    const { policy, warnings } = await openWithInfo("-NOPERM this user has no permissions to run the 'info' command\r\n");
+    const { policy, warnings } = await openWithInfo(
+      "-NOPERM this user has no permissions to run the 'info' command\r\n",
+    );
 
     expect(policy).to.equal(null);
     expect(warnings).to.have.length(1);

@@ -20,10 +20,7 @@ describe('Arguments in the order that the redlock package uses', () => {
     ['acquireLock(null, key, ttl)', () => lock.acquireLock(untyped(['a']), untyped(1000), untyped(undefined))],
     ['acquireLock(null, key, ttl)', () => lock.acquireLock('a', untyped(1000), untyped(undefined))],
     ['acquireLease(null, keys, ttl)', () => lock.acquire(untyped(['a']), untyped(1000))],
-    [
-      'acquireLease() for several keys',
-      () => lock.acquireLock(untyped(['a', 'b']), untyped(1000), untyped(undefined)),
-    ],
+    ['acquireLease() for several keys', () => lock.acquireLock(untyped(['a', 'b']), untyped(1000), untyped(undefined))],
     ['acquireLease() for several keys', () => lock.acquireLock(null, untyped(['a', 'b']), 1000)],
     ['tryAcquireLock(null, key, ttl)', () => lock.tryAcquireLock(untyped(['a']), untyped(1000), untyped({}))],
     ['releaseLock(null, key)', () => lock.releaseLock(untyped(['a']), untyped(undefined))],

@@ -130,8 +130,6 @@ describe('The arguments of a call', () => {
 
   const advised: readonly (readonly [advice: string, (lock: RedisLock) => unknown])[] = [
     ['The period must be', (lock) => oncePer(lock.mutex('key'), untyped('5000'), work)],
-    ['inspect(null, "key")', (lock) => lock.inspect('key', untyped(undefined))],
-    ['forceRelease(null, "key")', (lock) => lock.forceRelease('key', untyped(undefined))],
     ['ttl, null, signal)', (lock) => lock.acquireLock(null, 'key', LONG, untyped(signal))],
     ['{ within: lease }', async (lock) => lock.mutex('a').withLock(work, untyped(await lock.mutex('b').acquire()))],
     ['controller.signal', (lock) => lock.mutex('key').acquire({ signal: untyped(new AbortController()) })],

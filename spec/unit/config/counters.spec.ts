@@ -85,7 +85,7 @@ describe('The counters option', () => {
   });
 
   it('causes a warning if it has none of the methods', () => {
-    const { warnings } = parseConfig(uri, { counters: { prefix: 'app' } });
+    const { warnings } = parseConfig(uri, { counters: { colour: 'red' } });
 
     expect(warnings).to.have.length(1);
     expect(warnings[0]).to.match(/^options\.counters is ignored because .* increment, last and stats/);
@@ -109,7 +109,9 @@ describe('A flood of lost locks', () => {
 
     expect(counters.series.get('redlock.lost')).to.equal(501);
     expect(lines.slice(9)).to.have.length(5);
-    expect(lines.slice(9).join('\n')).to.match(/key-9 .*\nMore locks .*\nanother matter\n490 earlier .*\nLost lock last /);
+    expect(lines.slice(9).join('\n')).to.match(
+      /key-9 .*\nMore locks .*\nanother matter\n490 earlier .*\nLost lock last /,
+    );
   });
 });
 
