@@ -2,7 +2,7 @@
 
 import { Backoff } from '../time/Backoff';
 import { Timer } from '../time/Timer';
-import type { Connection } from './connection/Connection';
+import type { ServerConnection } from './connection/Connection';
 import { isKeySpecific, type MasterError, notAdmittedError } from './errors';
 import type { MasterState } from './MasterState';
 import { type DueOrphan, OrphanedLocks } from './OrphanedLocks';
@@ -32,7 +32,7 @@ export class OrphanCleaner {
 
   /** @param onDeleted called for each deleted orphan, with the number of keys that still had it */
   constructor(
-    private readonly connection: Connection,
+    private readonly connection: ServerConnection,
     private readonly master: OrphanHost,
     private readonly script: Script,
     private readonly onDeleted: (orphan: DueOrphan, count: number) => void,
@@ -46,7 +46,7 @@ export class OrphanCleaner {
    */
   async deleteBeforeReady(): Promise<void> {
     for (let pass = 1; pass <= MAX_PASSES_BEFORE_READY; pass += 1) {
-      await this.#runPass().catch((error: MasterError) => {
+      await this.#runPass(false).catch((error: MasterError) => {
         // An error about one lock's keys, such as an ACL denial, does not stop the master from voting on other locks.
         if (!isKeySpecific(error.message)) throw error;
       });
@@ -56,7 +56,7 @@ export class OrphanCleaner {
 
   /** Runs one pass now if the master is ready, and ignores errors. */
   async deleteNow(): Promise<void> {
-    if (this.#hasWork()) await this.#runPass().catch(() => {});
+    if (this.#hasWork()) await this.#runPass(true).catch(() => {});
   }
 
   /** Schedules background passes until no orphan is due or the master is no longer ready. */
@@ -77,7 +77,7 @@ export class OrphanCleaner {
   }
 
   #runScheduledPass(): void {
-    this.#runPass()
+    this.#runPass(false)
       .then(
         () => this.#backoff.reset(),
         (error: MasterError) => {
@@ -94,14 +94,15 @@ export class OrphanCleaner {
   /**
    * Tries to delete as many orphans as there are at the start, so that a pass ends even if more keep arriving.
    *
+   * @param isUrgent whether to give up after one timeout, even if the connection is kept for longer
    * @throws MasterError if a deletion has failed
    */
-  async #runPass(): Promise<void> {
+  async #runPass(isUrgent: boolean): Promise<void> {
     let firstError: MasterError | undefined;
     for (let remaining = this.orphans.size; remaining > 0; remaining -= BATCH_SIZE) {
       const errors: MasterError[] = [];
       const batch = this.orphans.nextDue(Math.min(remaining, BATCH_SIZE));
-      await Promise.all(batch.map((orphan) => this.#delete(orphan, errors)));
+      await Promise.all(batch.map((orphan) => this.#delete(orphan, isUrgent, errors)));
 
       // Stop if the connection was lost. A deletion on the next connection is only final once the handshake has killed
       // this one, because an acquire could otherwise still arrive after it.
@@ -113,10 +114,11 @@ export class OrphanCleaner {
   }
 
   /** Never rejects, but appends a failure to `errors`. */
-  async #delete(orphan: DueOrphan, errors: MasterError[]): Promise<void> {
+  async #delete(orphan: DueOrphan, isUrgent: boolean, errors: MasterError[]): Promise<void> {
     try {
       const args = [...orphan.keys, orphan.token, this.master.admissionProof];
-      const reply = await this.connection.run(this.script, orphan.keys.length, args, () => true);
+      const options = { proof: null, isUrgent, isWanted: () => true };
+      const reply = await this.connection.run(this.script, orphan.keys.length, args, options);
       // Keep the orphan if the master has lost data, because its recovery may copy the lock back from another master.
       if (typeof reply !== 'number') throw notAdmittedError(this.connection.address);
       this.orphans.markDeleted(orphan);

@@ -74,6 +74,8 @@ export class MasterError extends Error {
     message: string,
     /** True if no reply arrived, so that the command may have run or may still run. */
     readonly mayHaveRun = false,
+    /** The first word of the server's error reply, such as `NOSCRIPT`; null if the error is not such a reply. */
+    readonly replyCode: string | null = null,
   ) {
     super(message);
   }
@@ -105,9 +107,24 @@ const REPLY_KINDS: readonly (readonly [RegExp, MasterErrorKind])[] = [
 const SCRIPT_LOCATION =
   / script: [0-9a-f]{40}, ?on @user_script:\d+\.?$|^(?:ERR Error running script \(call to f_[0-9a-f]{40}\): )?(?:@user_script: ?\d+: )+-?/g;
 
+/** These replies have no kind of their own. They describe the state of the server, and say nothing about a command. */
+const SERVER_STATE_CODES: readonly string[] = ['BUSY', 'DENIED', 'NOSCRIPT'];
+
 /** Whether the ACL denies the command, or the server does not have it. */
 export function isCommandDenied(kind: MasterErrorKind): boolean {
   return kind === 'no-permission' || kind === 'unknown-command';
+}
+
+/**
+ * Whether the outcome of an optional command means that we have to do without it. Each hosted service has its own words
+ * for that, so every error reply counts, except those that are known to mean something else. If BUSY or LOADING counted,
+ * for example, the handshake would skip a CLIENT KILL that works a moment later.
+ */
+export function isDenial(outcome: unknown): boolean {
+  if (!(outcome instanceof MasterError)) return false;
+  const { kind, replyCode } = outcome;
+  if (kind !== 'unexpected') return isCommandDenied(kind);
+  return replyCode !== null && !SERVER_STATE_CODES.includes(replyCode);
 }
 
 export function isAuthError(kind: MasterErrorKind): boolean {
@@ -171,11 +188,13 @@ export function fromErrorReply(address: string, reply: Error, password?: string 
     .trimEnd();
   const text = message.replace(/^ERR /, '');
   const kind = REPLY_KINDS.find(([pattern]) => pattern.test(text))?.[1] ?? 'unexpected';
+  const [code = ''] = message.split(' ', 1);
   // The server's text can be a long paragraph about HELLO, which would not help the user.
-  if (kind === 'no-password') return new MasterError(address, kind, NO_PASSWORD);
+  if (kind === 'no-password') return new MasterError(address, kind, NO_PASSWORD, false, code);
   const hasStrayNewline = kind === 'wrong-password' && /[\r\n]$/.test(password ?? '');
   const remedy = hasStrayNewline
     ? 'the configured password ends in a newline, so try trimming it'
     : REPLY_REMEDIES[kind];
-  return new MasterError(address, kind, remedy === undefined ? message : `${message.replace(/\.$/, '')}; ${remedy}`);
+  const explained = remedy === undefined ? message : `${message.replace(/\.$/, '')}; ${remedy}`;
+  return new MasterError(address, kind, explained, false, code);
 }

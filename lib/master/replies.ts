@@ -1,7 +1,7 @@
 /** Helpers for decoding replies. A proxy or an incompatible server may send anything, so no type is taken on trust. */
 
 import { types } from 'node:util';
-import { MasterError, isCommandDenied } from './errors';
+import { isDenial, MasterError } from './errors';
 
 /** Whether ioredis created this error from an error reply, as opposed to a connection failure. */
 export function isErrorReply(error: unknown): error is Error {
@@ -42,12 +42,12 @@ function describeReply(reply: unknown): string {
   return reply === null || reply === undefined ? 'null' : 'a value of an unknown type';
 }
 
-/** Resolves to null if the command is denied by the ACL or unknown to the server. */
+/** Resolves to null if the server denies an optional command. See {@link isDenial}. */
 export async function nullIfDenied(reply: Promise<unknown>): Promise<unknown> {
   try {
     return await reply;
   } catch (error) {
-    if (error instanceof MasterError && isCommandDenied(error.kind)) return null;
+    if (isDenial(error)) return null;
     throw error;
   }
 }

@@ -1,7 +1,18 @@
 /**
- * The connection to one master, built on ioredis 6. It reconnects with backoff until it is closed. Every command
- * settles within the timeout: if one does not, the connection is dropped, which rejects all commands in flight. Every
- * rejection is a `MasterError`.
+ * The connection to one master, built on ioredis 6. It reconnects with backoff until it is closed. Every rejection is a
+ * `MasterError`.
+ *
+ * ## Timeouts
+ *
+ * If a command gets no reply within the timeout, the connection is dropped, which rejects all commands in flight. A new
+ * connection is the quickest way around one that is dead. But it takes about six round trips, so there are two cases in
+ * which the connection is kept for up to four timeouts (see `Deadlines`):
+ *
+ * - The master is being prepared. Starting again would only repeat the steps that have already succeeded.
+ * - The link is losing packets. The reply is probably on its way, and a new connection would lose packets too.
+ *
+ * An urgent script, such as a vote, is rejected after one timeout even then. It may still run, but only before the
+ * commands that are sent after it, such as the release.
  *
  * ## The ioredis internals that are patched or relied on
  *
@@ -27,8 +38,8 @@ import { type HostAndPort, labelOf, type MasterEndpoint, hashTagOf } from '../..
 import { NOT_ADMITTED_REPLY, OUTDATED_PROOF_ERROR, SERVER_REPLACED_ERROR } from '../../protocol/constants';
 import { Backoff } from '../../time/Backoff';
 import { fromErrorReply, isAuthError, isDemotionError, MasterError, timeoutError } from '../errors';
-import { nullIfDenied, isErrorReply } from '../replies';
-import { type ScriptArgument, type Script, withHashTag } from '../Script';
+import { isErrorReply } from '../replies';
+import type { Script, ScriptArgument } from '../Script';
 import type { ScriptAdapter } from '../ScriptAdapter';
 import { TopologyWatcher } from '../topology/TopologyWatcher';
 import { CredentialRefresher } from './credentials';
@@ -44,13 +55,6 @@ import { openSocketLike, socketPhase } from './SocketConnector';
 import { fromSocketError } from './socketErrors';
 import { WriteBatcher } from './WriteBatcher';
 
-/** Handles the failure of a command. It returns a substitute for the reply, such as that of a retry, or throws. */
-type ErrorHandler = (error: MasterError) => unknown;
-
-const rethrow: ErrorHandler = (error) => {
-  throw error;
-};
-
 /**
  * An idle connection is not given up before this fraction of the timeout has passed. A lost packet delays one reply by
  * 200 ms or more while a second socket works, and reconnecting to a distant server takes much longer than that.
@@ -62,15 +66,48 @@ export interface ConnectionOwner {
   readonly isOnlyMaster?: boolean;
   /** Whether calls are waiting for the master to be admitted again, as they do after a long stall of this process. */
   readonly isBeingRechecked?: boolean;
+  /** Whether the master is going through the handshake and the admission, or has yet to begin them. */
+  readonly isBeingPrepared?: boolean;
   /** The socket is open and authenticated. */
   onConnected(): void;
   /** The connection was lost, or an attempt to connect has failed. */
   onDisconnected(error: MasterError): void;
+  /** A reply has not arrived within the timeout, but the connection is kept. */
+  onOverdue(error: MasterError): void;
+  /** The server has not cached a script. Returns whether it had the script earlier on this connection. */
+  onScriptMissing(script: Script): boolean;
   /** A pub/sub message has arrived. */
   onMessage(message: string): void;
   /** Resolves to the proof that replaces an outdated one on this connection, or to null if there is none. */
   renewProof(outdated: string): Promise<string | null>;
 }
+
+export interface RunOptions {
+  /**
+   * The admission proof, which is appended to the arguments; null for none. It is separate because all masters of a
+   * round share the other arguments, which are then encoded only once.
+   */
+  readonly proof: string | null;
+  /** Whether the caller gives up after one timeout, even if the connection is kept for longer. */
+  readonly isUrgent: boolean;
+  /**
+   * Called before the script is sent again, with whether an earlier try may have run. A release may have overtaken an
+   * acquire that failed, and resending that acquire would leave a lock without an owner for a whole TTL.
+   */
+  readonly isWanted: (mayHaveRun: boolean) => boolean;
+}
+
+/** How the outcome of a command is handled. */
+interface Tracking {
+  readonly isUrgent?: boolean;
+  /** Whether the command compares the replication id, so that its success renews the trust in the server. */
+  readonly isVerifying?: boolean;
+  /** Handles an error reply. It resolves to a substitute for the reply, such as that of a resend. */
+  readonly recover?: (error: MasterError) => Promise<unknown>;
+}
+
+/** What a master needs from its connection. `memory://` has its own implementation. */
+export type ServerConnection = Pick<Connection, keyof Connection>;
 
 export class Connection {
   endpoint: MasterEndpoint;
@@ -90,8 +127,6 @@ export class Connection {
   readonly #credentialRefresher: CredentialRefresher | null;
   readonly #topology: TopologyWatcher;
   readonly #deadlines: Deadlines;
-  /** The SHA-1s of the scripts that were loaded over the current socket. */
-  readonly #loadedScripts = new Set<string>();
   /** Why the current socket failed or was dropped; null if it has not. */
   #failure: MasterError | null = null;
   readonly #batcher = new WriteBatcher((sinceMs) => this.#deadlines.onFlushed(sinceMs));
@@ -120,7 +155,7 @@ export class Connection {
     if (isInjected) unrefReconnectTimer(this.#redis);
     this.#deadlines = new Deadlines(
       timeoutMs,
-      (hasStalled) => this.#onTimeout(hasStalled),
+      (hasStalled, keepWaiting) => this.#onTimeout(hasStalled, keepWaiting),
       isInjected,
       this.roundTrips,
     );
@@ -195,16 +230,6 @@ export class Connection {
     await Promise.all([disconnect(this.#redis), this.#topology.close()]);
   }
 
-  /** Loads scripts into the server's cache. If SCRIPT LOAD is denied, {@link run} loads each one on first use. */
-  async loadScripts(scripts: readonly Script[]): Promise<void> {
-    const load = async (script: Script): Promise<void> => {
-      const { source, sha } = withHashTag(this.adapter?.script(script) ?? script, this.hashTag);
-      const reply = await nullIfDenied(this.call('SCRIPT', 'LOAD', source));
-      if (reply === sha) this.#loadedScripts.add(script.sha);
-    };
-    await Promise.all(scripts.map(load));
-  }
-
   async subscribe(name: string): Promise<void> {
     const channel = this.adapter?.channel(name) ?? name;
     this.#batcher.flush();
@@ -228,7 +253,7 @@ export class Connection {
       if (isErrorReply(cause)) return this.#toMasterError(cause);
       throw cause;
     });
-    return this.#track(outcome, rethrow, (error) => error);
+    return this.#track(outcome).catch((error: unknown) => error);
   }
 
   /** Runs a script with EVAL. */
@@ -237,58 +262,40 @@ export class Connection {
   }
 
   /**
-   * Runs a script with EVALSHA, and falls back to EVAL if the server has not cached it yet.
+   * Runs a script with EVALSHA. It is sent again only after an error reply which proves that it has written nothing, and
+   * only on this connection:
    *
-   * @param isWanted called before the script is sent again. A release may have overtaken an acquire that failed with
-   *   NOSCRIPT, and resending that acquire would leave a lock without an owner for a whole TTL
-   * @param onLost handles the loss of the connection before the reply
-   * @param proof the admission proof, which is appended to `args`. It is separate because all masters of a round share
-   *   `args`, which is then encoded only once
+   * - After NOSCRIPT, it is sent in full.
+   * - After its admission proof was rejected as outdated, it is sent with a new one. The recovery of one master changes
+   *   the crash vectors of all others at once, so every process would otherwise fail a round.
+   *
+   * Each try has its own timeout, because several round trips to a distant master do not fit in one.
+   *
+   * @throws MasterError with `mayHaveRun` if no reply arrived, or of the kind `unadmitted` if the connection was dropped
+   *   because it may lead to another server than before
    */
-  run(
-    script: Script,
-    numKeys: number,
-    args: readonly ScriptArgument[],
-    isWanted: (mayHaveRun: boolean) => boolean,
-    onLost: ErrorHandler = rethrow,
-    proof: string | null = null,
-  ): Promise<unknown> {
-    const onRejected = (error: MasterError): unknown => {
-      if (proof !== null && error.message.startsWith(OUTDATED_PROOF_ERROR)) {
-        return this.#resendWithNewProof(proof, isWanted, (renewed) =>
-          this.run(script, numKeys, args, isWanted, onLost, renewed),
-        );
-      }
-      const isReplaced = error.message.startsWith(SERVER_REPLACED_ERROR);
-      const isNotCached = this.supportsEvalsha && error.message.startsWith('NOSCRIPT');
-      if (!isReplaced && !isNotCached) throw error;
-      if (!isWanted(false)) throw this.#withdrawnError();
-      if (isReplaced) return onLost(this.#dropAfterFailover('has a new replication id'));
-      if (this.#loadedScripts.has(script.sha)) return onLost(this.#dropAfterFailover('has lost its cached scripts'));
-      return this.eval(script, numKeys, proof === null ? args : [...args, proof]).catch(onRejected);
+  run(script: Script, numKeys: number, args: readonly ScriptArgument[], options: RunOptions): Promise<unknown> {
+    const { isUrgent, isWanted } = options;
+    const send = (useSha: boolean, proof: string | null): Promise<unknown> => {
+      const extendedProof = proof === null ? null : this.identityCheck.extendProof(proof, this.#hasManyCallers);
+      const recover = async (error: MasterError): Promise<unknown> => {
+        if (proof !== null && error.replyCode === OUTDATED_PROOF_ERROR) {
+          const renewed = await this.owner.renewProof(proof);
+          if (renewed === null) return [NOT_ADMITTED_REPLY];
+          if (!isWanted(false)) throw this.#withdrawnError();
+          return send(this.supportsEvalsha, renewed);
+        }
+        const isReplaced = error.replyCode === SERVER_REPLACED_ERROR;
+        if (!isReplaced && !(useSha && error.replyCode === 'NOSCRIPT')) throw error;
+        if (!isWanted(false)) throw this.#withdrawnError();
+        if (isReplaced) throw this.#dropAfterFailover('has a new replication id');
+        if (this.owner.onScriptMissing(script)) throw this.#dropAfterFailover('has lost its cached scripts');
+        return send(false, proof);
+      };
+      const call = this.#createCall(script, useSha, numKeys, args, extendedProof);
+      return this.#sendScript(call, { isUrgent, isVerifying: extendedProof !== proof, recover });
     };
-
-    const extendedProof = proof === null ? null : this.identityCheck.extendProof(proof, this.#hasManyCallers);
-    const call = this.#createCall(script, this.supportsEvalsha, numKeys, args, extendedProof);
-    // Only a call that compares the replication id renews the trust. Otherwise a busy connection would never compare
-    // it.
-    const onReply = extendedProof === proof ? this.#onReply : this.#onVerifiedReply;
-    return this.#sendScript(call, onRejected, onLost, onReply);
-  }
-
-  /**
-   * The recovery of one master changes the crash vectors of all others at once, so every process would fail a round if
-   * it did not resend. The resend has its own timeout, because three round trips to a distant master do not fit in one.
-   */
-  async #resendWithNewProof(
-    outdated: string,
-    isWanted: (mayHaveRun: boolean) => boolean,
-    resend: (proof: string) => Promise<unknown>,
-  ): Promise<unknown> {
-    const proof = await this.owner.renewProof(outdated);
-    if (proof === null) return [NOT_ADMITTED_REPLY];
-    if (!isWanted(false)) throw this.#withdrawnError();
-    return resend(proof);
+    return send(this.supportsEvalsha, options.proof);
   }
 
   #withdrawnError(): MasterError {
@@ -329,54 +336,46 @@ export class Connection {
     return this.#deadlines.inFlight >= 2 || this.#batcher.lastBatchHadSeveral;
   }
 
-  #sendScript(
-    call: ScriptCall,
-    onRejected?: ErrorHandler,
-    onLost?: ErrorHandler,
-    onReply = this.#onReply,
-  ): Promise<unknown> {
+  #sendScript(call: ScriptCall, tracking?: Tracking): Promise<unknown> {
     // Batching would only delay a single caller. With many callers, even the first command of a tick is batched. The
     // server would otherwise answer it separately, which splits the callers into ever smaller batches.
     if (this.#hasManyCallers) this.startBatch();
     const stream = this.#batcher.isBatching ? (this.#batcher as never) : undefined;
     const reply = call.unmaskReply(this.#redis.sendCommand(call, stream) as Promise<unknown>);
-    return this.#track(reply, onRejected, onLost, onReply);
+    return this.#track(reply, tracking);
   }
 
-  /**
-   * Starts the timeout of a command that was just sent, and converts its errors.
-   *
-   * @param onRejected handles an error reply
-   * @param onLost handles the loss of the connection before the reply
-   */
-  #track(reply: Promise<unknown>, onRejected = rethrow, onLost = rethrow, onReply = this.#onReply): Promise<unknown> {
-    // In any other status, ioredis has rejected the command without sending it, and no reply would end its timeout.
-    if (this.#redis.status === 'ready') {
-      this.#deadlines.onSent(this.#deadlines.isIdle ? this.#halfOpenProbe(reply) : null);
-    }
-    return reply.then(onReply, (cause: unknown) => {
-      if (!isErrorReply(cause)) {
-        const { kind, message } = this.#toMasterError(cause);
-        return onLost(new MasterError(this.address, kind, message, true));
+  /** Starts the timeout of a command that was just sent, and converts its errors. */
+  #track(reply: Promise<unknown>, { isUrgent, isVerifying, recover }: Tracking = {}): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      // In any other status, ioredis has rejected the command without sending it, and no reply would end its timeout.
+      if (this.#redis.status === 'ready') {
+        const giveUp = (): void => reject(this.#unanswered(this.#timeoutError()));
+        const mayBeDead = this.#deadlines.isIdle || this.owner.isBeingRechecked === true;
+        this.#deadlines.onSent(mayBeDead ? this.#halfOpenProbe(reply) : null, isUrgent === true ? giveUp : null);
       }
-      this.roundTrips.record(this.#deadlines.onReply());
-      const error = this.#toMasterError(cause);
-      // Another server may be the master now. Reconnecting looks up its address again.
-      if (isDemotionError(error.kind)) this.drop(error);
-      return onRejected(error);
+      const onReply = (value: unknown): void => {
+        this.roundTrips.record(this.#deadlines.onReply());
+        if (isVerifying === true) this.identityCheck.verifiedAtMs = this.#deadlines.lastReplyMs ?? -Infinity;
+        resolve(value);
+      };
+      const onFailure = (cause: unknown): void => {
+        const error = this.#toMasterError(cause);
+        if (!isErrorReply(cause)) return reject(this.#unanswered(error));
+        this.roundTrips.record(this.#deadlines.onReply());
+        // Another server may be the master now. Reconnecting looks up its address again.
+        if (isDemotionError(error.kind)) this.drop(error);
+        if (recover === undefined) reject(error);
+        else recover(error).then(resolve, reject);
+      };
+      reply.then(onReply, onFailure);
     });
   }
 
-  readonly #onReply = (reply: unknown): unknown => {
-    this.roundTrips.record(this.#deadlines.onReply());
-    return reply;
-  };
-
-  readonly #onVerifiedReply = (reply: unknown): unknown => {
-    this.#onReply(reply);
-    this.identityCheck.verifiedAtMs = this.#deadlines.lastReplyMs ?? -Infinity;
-    return reply;
-  };
+  /** The error for a command that got no reply, and so may have run or may still run. */
+  #unanswered({ kind, message }: MasterError): MasterError {
+    return new MasterError(this.address, kind, message, true);
+  }
 
   /** Returns a probe that drops a dead connection early, while there is still time to resend the command. */
   #halfOpenProbe(pendingReply: Promise<unknown>): HalfOpenProbe {
@@ -399,7 +398,6 @@ export class Connection {
   async #beforeConnect(): Promise<HostAndPort | null> {
     this.#failure = null;
     this.#replyOrder.onNewConnection();
-    this.#loadedScripts.clear();
     this.#deadlines.clear();
     await this.#credentialRefresher?.refresh(this.timeoutMs);
     const address = await this.#topology.locate();
@@ -433,14 +431,24 @@ export class Connection {
     if (kind === 'not-redis') this.#redis.stream.destroy();
   }
 
-  #onTimeout(hasStalled: boolean): void {
-    if (hasStalled && this.#redis.status === 'ready') {
+  #onTimeout(hasStalled: boolean, keepWaiting: (() => void) | null): void {
+    const { status, stream } = this.#redis;
+    if (hasStalled && status === 'ready') {
       // A frozen host receives nothing, so the missing reply is no evidence against the server.
       const message = 'gave no answer to a command that was in flight when this process stalled; reconnecting';
       return this.drop(new MasterError(this.address, 'unreachable', message));
     }
-    if (this.#redis.status !== 'connecting') return this.drop(timeoutError(this.address, this.timeoutMs));
-    this.drop(this.#toMasterError(Object.assign(new Error('connect ETIMEDOUT'), { code: 'ETIMEDOUT' })));
+    // Until TCP has connected, there is no progress to lose. A new attempt also comes sooner than the retransmission.
+    const hasReachedServer = status !== 'connecting' || socketPhase(stream) === 'tls-handshake';
+    const isWorthKeeping = hasReachedServer && (this.owner.isBeingPrepared === true || this.roundTrips.isLossy);
+    if (keepWaiting === null || !isWorthKeeping) return this.drop(this.#timeoutError());
+    keepWaiting();
+    this.owner.onOverdue(this.#timeoutError());
+  }
+
+  #timeoutError(): MasterError {
+    if (this.#redis.status !== 'connecting') return timeoutError(this.address, this.timeoutMs);
+    return this.#toMasterError(Object.assign(new Error('connect ETIMEDOUT'), { code: 'ETIMEDOUT' }));
   }
 
   #onClose(): void {

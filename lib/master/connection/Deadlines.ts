@@ -6,13 +6,22 @@
  *
  * Redis replies in order and all commands have the same timeout, so the oldest command is always the next to expire.
  * One queue of start times and one timer therefore serve the whole connection.
+ *
+ * When a command expires, the connection is usually dropped. Its owner may instead wait for the reply a while longer.
+ * The command is then **overdue**, and whoever cannot wait that long is told to give up.
  */
 
 import { Timer, afterPendingIo } from '../../time/Timer';
 import type { RoundTrips } from './RoundTrips';
 
-/** A connection counts as idle if nothing was sent for this long, plus one round trip. */
-const IDLE_MS = 100;
+/** An overdue command ends the connection after this many timeouts. By default, TCP retransmits three times by then. */
+const PATIENCE_FACTOR = 4;
+
+/**
+ * A connection counts as idle if nothing was sent for this long. One that was used more recently is unlikely to be
+ * dead. If it were probed too, a short stall of a master would make all its clients open a second connection at once.
+ */
+export const IDLE_MS = 5000;
 
 /**
  * The half-open probe starts when this fraction of the timeout remains. Starting late lets a master that hangs briefly
@@ -29,13 +38,25 @@ const PROBE_ROUND_TRIPS = 6;
 /** Tests whether the connection is dead, within the time that the command has left. */
 export type HalfOpenProbe = (remainingMs: number) => unknown;
 
+/**
+ * Called when a command has expired. It either drops the connection or calls `keepWaiting`.
+ *
+ * @param hasStalled whether this process noticed the expiry over a timeout late, and so must have stalled
+ * @param keepWaiting makes the command overdue; null if one has been overdue for too long
+ */
+type ExpiryHandler = (hasStalled: boolean, keepWaiting: (() => void) | null) => void;
+
 export class Deadlines {
   /** The time of the latest reply, on the monotonic clock; null before the first one on this connection. */
   lastReplyMs: number | null = null;
   /** The start time of each command, oldest first. */
   readonly #startedMs: number[] = [];
+  /** For each command, the function that makes its caller give up; null if the caller can wait. */
+  readonly #giveUps: ((() => void) | null)[] = [];
   /** The index of the oldest command in flight. The entries before it are answered, and are removed in bulk. */
   #oldest = 0;
+  /** How many of the oldest commands in flight are overdue. */
+  #overdue = 0;
   /** Cancels the timer, or the final check that follows it; null if neither is pending. */
   #cancel: (() => void) | null = null;
   #timer: Timer | null = null;
@@ -44,14 +65,13 @@ export class Deadlines {
   /** The number of commands in flight that were sent before the one with the probe. */
   #aheadOfProbe = 0;
   #lastSentMs = 0;
+  /** The same moment on the wall clock, which also runs while the host is suspended. */
+  #lastSentWallMs = 0;
 
-  /**
-   * @param onExpired receives whether this process noticed the expiry over a timeout late, and so must have stalled
-   * @param unrefWhenIdle whether the process may exit while no command is in flight
-   */
+  /** @param unrefWhenIdle whether the process may exit while no command is in flight */
   constructor(
     private readonly timeoutMs: number,
-    private readonly onExpired: (hasStalled: boolean) => void,
+    private readonly onExpired: ExpiryHandler,
     private readonly unrefWhenIdle = false,
     private readonly roundTrips: Pick<RoundTrips, 'minMs'> = { minMs: 0 },
   ) {}
@@ -66,17 +86,20 @@ export class Deadlines {
    * reply proves nothing, because it may have waited in the socket's buffer while this process was frozen.
    */
   get isIdle(): boolean {
-    return this.lastReplyMs !== null && performance.now() - this.#lastSentMs > IDLE_MS + this.roundTrips.minMs;
+    if (this.lastReplyMs === null) return false;
+    return performance.now() - this.#lastSentMs > IDLE_MS || Date.now() - this.#lastSentWallMs > IDLE_MS;
   }
 
   /**
    * Starts the timeout of a command.
    *
    * @param probe for the first command on an idle connection; called if most of the timeout passes without a reply
+   * @param giveUp called if the command becomes overdue
    */
-  onSent(probe: HalfOpenProbe | null = null): void {
+  onSent(probe: HalfOpenProbe | null = null, giveUp: (() => void) | null = null): void {
     const nowMs = performance.now();
     this.#lastSentMs = nowMs;
+    this.#lastSentWallMs = Date.now();
     if (probe !== null && this.#probe === null) {
       this.#probe = probe;
       this.#aheadOfProbe = this.inFlight;
@@ -87,6 +110,7 @@ export class Deadlines {
       this.#startedMs.fill(nowMs);
     }
     this.#startedMs.push(nowMs);
+    this.#giveUps.push(giveUp);
     if (this.unrefWhenIdle && this.inFlight === 1) this.#timer?.keepAlive(true);
     if (this.#cancel === null) this.#checkOldest();
   }
@@ -102,11 +126,13 @@ export class Deadlines {
     const startedMs = this.#startedMs[this.#oldest];
     if (startedMs === undefined) return 0;
     this.#oldest += 1;
+    if (this.#overdue > 0) this.#overdue -= 1;
     if (this.#aheadOfProbe === 0) this.#probe = null;
     else this.#aheadOfProbe -= 1;
     // `shift` would take quadratic time when a master that hung answers thousands of commands.
     if (2 * this.#oldest >= this.#startedMs.length) {
       this.#startedMs.splice(0, this.#oldest);
+      this.#giveUps.splice(0, this.#oldest);
       this.#oldest = 0;
     }
     // The timer is left running, because restarting it for every command would cost more than the rest of this class.
@@ -118,21 +144,26 @@ export class Deadlines {
   /** Forgets all commands, because their connection has closed. */
   clear(): void {
     this.#startedMs.length = 0;
+    this.#giveUps.length = 0;
     this.#oldest = 0;
+    this.#overdue = 0;
     this.lastReplyMs = null;
     this.#probe = null;
     this.#aheadOfProbe = 0;
     this.#stopTimer();
   }
 
-  /** Acts on the age of the oldest command, which may not be the one for which the timer was started. */
+  /** Acts on the age of the oldest commands, which may not be those for which the timer was started. */
   #checkOldest(): void {
     this.#cancel = null;
-    const startedMs = this.#startedMs[this.#oldest];
-    if (startedMs === undefined) return;
+    if (this.inFlight === 0) return;
 
-    const remainingMs = startedMs + this.timeoutMs - performance.now();
-    if (remainingMs <= 0) return this.#expireUnlessAnswered(-remainingMs > this.timeoutMs);
+    const nowMs = performance.now();
+    const patienceMs = this.#patienceEndsAtMs - nowMs;
+    // If all commands are overdue, the next one to expire may be sent at any moment.
+    const remainingMs = (this.#startedMs[this.#oldest + this.#overdue] ?? nowMs) + this.timeoutMs - nowMs;
+    if (remainingMs <= 0 || patienceMs <= 0) return this.#expireUnlessAnswered(nowMs, -remainingMs > this.timeoutMs);
+    if (this.#overdue > 0) return this.#startTimer(Math.min(remainingMs, patienceMs));
 
     // Wake up for the probe even if this command has none. The timer outlives it, and the next command may have one.
     const probeWindowMs = this.#probeWindowMs;
@@ -145,6 +176,16 @@ export class Deadlines {
     this.#probe = null;
   }
 
+  /**
+   * When the oldest command has been in flight for too long. If its caller can wait, the time counts from the latest
+   * reply, so that an upload of scripts over a slow link is not cut off while it makes progress.
+   */
+  get #patienceEndsAtMs(): number {
+    const progressMs = this.#giveUps[this.#oldest] === null ? this.lastReplyMs : null;
+    const sinceMs = Math.max(this.#startedMs[this.#oldest] ?? Infinity, progressMs ?? -Infinity);
+    return sinceMs + PATIENCE_FACTOR * this.timeoutMs;
+  }
+
   /** How long before a command's timeout its probe starts. */
   get #probeWindowMs(): number {
     const { minMs } = this.roundTrips;
@@ -155,13 +196,21 @@ export class Deadlines {
   }
 
   /** After a stall of this process, timers fire before sockets are read, so the reply may already have arrived. */
-  #expireUnlessAnswered(hasStalled: boolean): void {
+  #expireUnlessAnswered(nowMs: number, hasStalled: boolean): void {
     const { lastReplyMs } = this;
     this.#cancel = afterPendingIo(() => {
       if (this.lastReplyMs !== lastReplyMs) return this.#checkOldest();
       this.#cancel = null;
-      this.onExpired(hasStalled);
+      this.onExpired(hasStalled, nowMs < this.#patienceEndsAtMs ? () => this.#markOverdue(nowMs) : null);
     });
+  }
+
+  #markOverdue(nowMs: number): void {
+    while ((this.#startedMs[this.#oldest + this.#overdue] ?? Infinity) + this.timeoutMs - nowMs <= 0) {
+      this.#giveUps[this.#oldest + this.#overdue]?.();
+      this.#overdue += 1;
+    }
+    this.#checkOldest();
   }
 
   #startTimer(delayMs: number): void {

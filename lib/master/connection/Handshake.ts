@@ -1,25 +1,29 @@
 /**
  * Vets each new connection before the master is admitted. The handshake identifies the server, rejects one that cannot
  * hold locks, adapts and loads the scripts, checks the ACL permissions, and kills the previous connection.
+ *
+ * Every process pays for the handshake before its first lock, and again after each lost connection. So all questions
+ * are sent together, and a server that is already in use needs no further round trip, except for the kill.
  */
 
 import { randomUUID } from 'node:crypto';
 import { GUARD_KEY } from '../../protocol/constants';
 import { LUA } from '../../protocol/scripts.generated';
-import { isCommandDenied, MasterError } from '../errors';
+import { isCommandDenied, isDemotionError, isDenial, MasterError } from '../errors';
 import { nullIfDenied, unexpectedReplyError, parseInteger } from '../replies';
 import { defineScript, type Script } from '../Script';
 import { parseServerInfo, type ServerInfo } from '../ServerInfo';
 import type { ClusterNode } from '../topology/clusterReplies';
-import type { Connection } from './Connection';
+import type { ServerConnection } from './Connection';
 import {
   type PermissionCheck,
-  type DeniedCheck,
+  type FailedCheck,
   describeMissingDatabase,
   describeMissingPermissions,
 } from './permissions';
 import { fetchClusterNodes } from './replication';
 import { adapterFor, checkUnadapted, findRestrictions, rejectsSeveralSlots, type ScriptNeeds } from './restrictions';
+import type { ScriptCache } from './ScriptCache';
 
 const RUN_ID_PATTERN = /^\w+$/;
 
@@ -45,7 +49,6 @@ export interface MasterScripts {
 export interface HandshakeOwner {
   /** Returns a check for each ACL permission that the owner uses on a master with this hash tag. */
   permissionChecks(hashTag: string): readonly PermissionCheck[];
-  readonly scripts: MasterScripts;
   readonly scriptNeeds: ScriptNeeds;
   /** Warns the operator, unless the same warning was given before. */
   warnOnce(message: string): void;
@@ -58,7 +61,8 @@ export class Handshake {
   isClientKillDenied = false;
 
   constructor(
-    private readonly connection: Connection,
+    private readonly connection: ServerConnection,
+    private readonly scriptCache: ScriptCache,
     private readonly owner: HandshakeOwner,
   ) {}
 
@@ -68,11 +72,19 @@ export class Handshake {
    * @throws MasterError if this connection must not be used
    */
   async run(checkIdentity: (server: ServerInfo) => void): Promise<ServerInfo> {
-    const { connection } = this;
+    const { connection, scriptCache } = this;
     if (connection.isSelectDenied) throw await this.#missingPermissionsError(['+select']);
 
     const needs = this.owner.scriptNeeds;
-    const [info, hasSlots] = await Promise.all([fetchServerInfo(connection), rejectsSeveralSlots(connection, needs)]);
+    const required = this.owner.permissionChecks(connection.hashTag).filter(({ isRequired }) => isRequired);
+    const askedFor = scriptCache.marker.sha;
+    // The failures of the checks are judged last, because a server that is not a usable master fails them too.
+    const [info, hasSlots, failures, missingScripts] = await Promise.all([
+      fetchServerInfo(connection),
+      rejectsSeveralSlots(connection, needs),
+      this.#runChecks(required),
+      scriptCache.findMissing(),
+    ]);
     requireUsableServer(connection.address, info);
 
     // These two share a round trip. A failure to fetch the nodes is reported below, when they are needed.
@@ -95,7 +107,11 @@ export class Handshake {
     if (warning !== null) this.owner.warnOnce(`Redis master ${connection.label} ${warning}`);
 
     this.#warnAboutLimitations(server);
-    await this.#loadScriptsAndCheckPermissions();
+    await this.#requireCommands(required, failures);
+    if (connection.supportsEvalsha) {
+      // If the scripts have just been adapted to this server, they are not those that it was asked about.
+      await scriptCache.load(scriptCache.marker.sha === askedFor ? missingScripts : await scriptCache.findMissing());
+    }
     await this.#killPreviousConnection(server);
     this.server = server;
     return server;
@@ -142,24 +158,16 @@ export class Handshake {
     if (server.connectionId === null) this.#onClientKillDenied('CLIENT ID');
   }
 
-  /**
-   * Both take one round trip together. Loading the scripts now avoids a NOSCRIPT later, whose retry could be overtaken
-   * by the release that follows. Checking now reports a missing permission before the first vote fails.
-   */
-  async #loadScriptsAndCheckPermissions(): Promise<void> {
+  /** Judges the checks of the required commands, so that a missing one is reported before the first vote fails. */
+  async #requireCommands(required: readonly PermissionCheck[], failures: readonly FailedCheck[]): Promise<void> {
     const { connection } = this;
-    const { scripts } = this.owner;
-    const required = this.owner.permissionChecks(connection.hashTag).filter(({ isRequired }) => isRequired);
-    // The checks ignore a lost connection. Loading is sent after them, so that it fails if any of them got no reply.
-    const [denied] = await Promise.all([
-      this.#runChecks(required),
-      connection.loadScripts([...scripts.bySha.values(), scripts.deleteOrphan]),
-    ]);
+    const fatal = failures.find(({ error }) => error.mayHaveRun || isDemotionError(error.kind));
+    if (fatal !== undefined) throw fatal.error;
 
-    const unknownCommands = denied
+    const unknownCommands = failures
       .filter(({ error }) => error.kind === 'unknown-command')
       .map(({ check }) => check.command[0].toUpperCase());
-    connection.supportsEvalsha = !unknownCommands.includes('EVALSHA');
+    connection.supportsEvalsha = !lacksEvalsha(failures);
     if (!connection.supportsEvalsha) this.#warnDenied('EVALSHA', 'each script is sent in full, which is slower');
 
     const missingCommands = unknownCommands.filter((command) => command !== 'EVALSHA');
@@ -170,7 +178,7 @@ export class Handshake {
       throw new MasterError(connection.address, 'unknown-command', message);
     }
 
-    const missingPermissions = this.#describeDenials(required, denied, []);
+    const missingPermissions = this.#describeDenials(required, failures, []);
     if (missingPermissions !== null) throw await this.#missingPermissionsError([], missingPermissions);
   }
 
@@ -212,23 +220,23 @@ export class Handshake {
 
   #describeDenials(
     checks: readonly PermissionCheck[],
-    denied: readonly DeniedCheck[],
+    failures: readonly FailedCheck[],
     knownMissing: readonly string[],
   ): string | null {
+    const denied = failures.filter(({ error }) => isCommandDenied(error.kind));
     const { endpoint, username } = this.connection;
     return (
       describeMissingDatabase(denied, endpoint.db) ?? describeMissingPermissions(checks, denied, knownMissing, username)
     );
   }
 
-  /** Returns the checks whose command is denied or unknown. Any other error says nothing about permissions. */
-  async #runChecks(checks: readonly PermissionCheck[]): Promise<readonly DeniedCheck[]> {
-    const outcomeOf = (command: PermissionCheck['command']): Promise<unknown> =>
-      this.connection.call(...command).catch((error: unknown) => error);
-    const results = checks.map(async (check): Promise<readonly DeniedCheck[]> => {
-      if (check.quietCommand !== undefined && (await outcomeOf(check.quietCommand)) === 1) return [];
-      const outcome = await outcomeOf(check.command);
-      return outcome instanceof MasterError && isCommandDenied(outcome.kind) ? [{ check, error: outcome }] : [];
+  /** Returns the checks that have failed, for whatever reason. Never rejects. */
+  async #runChecks(checks: readonly PermissionCheck[]): Promise<readonly FailedCheck[]> {
+    const { connection } = this;
+    const results = checks.map(async (check): Promise<readonly FailedCheck[]> => {
+      if (check.quietCommand !== undefined && (await connection.probe(...check.quietCommand)) === 1) return [];
+      const outcome = await connection.probe(...check.command);
+      return outcome instanceof MasterError ? [{ check, error: outcome }] : [];
     });
     return (await Promise.all(results)).flat();
   }
@@ -246,7 +254,7 @@ export class Handshake {
   }
 }
 
-async function fetchServerInfo(connection: Connection): Promise<ServerInfo> {
+async function fetchServerInfo(connection: ServerConnection): Promise<ServerInfo> {
   const [info, clientId, clientInfo] = await Promise.all([
     nullIfDenied(connection.call('INFO')),
     nullIfDenied(connection.call('CLIENT', 'ID')),
@@ -259,7 +267,19 @@ async function fetchServerInfo(connection: Connection): Promise<ServerInfo> {
   return server;
 }
 
-async function fetchOwnNode(connection: Connection): Promise<ClusterNode | undefined> {
+/**
+ * Whether the server runs EVAL but not EVALSHA. An ACL that denies only the latter is reported as a missing permission
+ * instead, because the operator can fix that.
+ */
+function lacksEvalsha(failures: readonly FailedCheck[]): boolean {
+  const errorOf = (name: string): MasterError | undefined =>
+    failures.find(({ check }) => check.command[0] === name)?.error;
+  const error = errorOf('evalsha');
+  // A server may reject both checks only because they have no key.
+  return error?.kind === 'unknown-command' || (isDenial(error) && error?.kind !== 'no-permission' && !errorOf('eval'));
+}
+
+async function fetchOwnNode(connection: ServerConnection): Promise<ClusterNode | undefined> {
   return (await fetchClusterNodes(connection)).find(({ isMyself }) => isMyself);
 }
 

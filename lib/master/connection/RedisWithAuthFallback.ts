@@ -2,15 +2,19 @@
  * An ioredis client that authenticates with AUTH if the server denies HELLO.
  *
  * ioredis sends the credentials as part of HELLO. Redis 6.0 checks that command against the permissions of the default
- * user, and so denies it if that user is disabled, although it accepts the same credentials in AUTH.
+ * user, and so denies it if that user is disabled, although it accepts the same credentials in AUTH. A hosted service may not
+ * offer HELLO at all, and ioredis recognizes only the words that Redis itself uses for that.
  */
 
 import { Command, Redis } from 'ioredis';
+import { fromErrorReply, isDenial } from '../errors';
+import { isErrorReply } from '../replies';
 
 /** @internal Its type belongs to ioredis. */
 export class RedisWithAuthFallback extends Redis {
   /** Called with each command before it is sent, including those that ioredis creates itself. */
   onCommand: (command: Command) => void = () => {};
+  /** Whether the ACL has denied HELLO, so that it may work after AUTH. */
   #isHelloDenied = false;
 
   override sendCommand(...[command, stream]: Parameters<Redis['sendCommand']>): unknown {
@@ -26,8 +30,9 @@ export class RedisWithAuthFallback extends Redis {
   #fallBackIfDenied(hello: Command): void {
     const { reject } = hello;
     hello.reject = (error) => {
-      this.#isHelloDenied = error.message.startsWith('NOPERM');
-      reject(this.#isHelloDenied ? new Error('NOPROTO') : error);
+      const reply = isErrorReply(error) ? fromErrorReply('', error) : null;
+      this.#isHelloDenied = reply?.kind === 'no-permission';
+      reject(isDenial(reply) ? new Error('NOPROTO') : error);
     };
   }
 

@@ -5,11 +5,11 @@
  * correctness must never depend on them.
  */
 
-import { MasterError } from '../errors';
+import { isDenial } from '../errors';
 import { untagMessage } from '../Script';
-import type { Connection } from './Connection';
+import type { ServerConnection } from './Connection';
 
-/** How long to wait before retrying a SUBSCRIBE that the ACL denied. An operator may have granted it since. */
+/** How long to wait before retrying a SUBSCRIBE that was denied. An operator may have granted it since. */
 const RETRY_DENIED_AFTER_MS = 10_000;
 
 const POLLING = 'waiting calls poll instead of being notified of a release';
@@ -31,7 +31,7 @@ export class Subscription {
   #deniedAtMs = -Infinity;
 
   constructor(
-    private readonly connection: Connection,
+    private readonly connection: ServerConnection,
     private readonly warn: (message: string) => void,
   ) {}
 
@@ -81,7 +81,7 @@ export class Subscription {
       () => this.#subscriber?.onSubscriptionChange(),
       (error: unknown) => {
         // Any other error usually means that the connection was lost, and the next one subscribes again.
-        if (!(error instanceof MasterError) || error.kind !== 'no-permission') return;
+        if (!isDenial(error)) return;
         this.#deniedAtMs = performance.now();
         this.#subscriber?.onSubscriptionChange();
         this.warn(`does not allow SUBSCRIBE, so ${POLLING}. ${GRANT_SUBSCRIBE}`);

@@ -19,8 +19,7 @@ export interface PermissionCheck {
   readonly isRequired: boolean;
 }
 
-/** A check whose command was denied by the ACL or is unknown to the server. */
-export interface DeniedCheck {
+export interface FailedCheck {
   readonly check: PermissionCheck;
   readonly error: MasterError;
 }
@@ -32,7 +31,7 @@ export interface DeniedCheck {
  */
 export function describeMissingPermissions(
   checks: readonly PermissionCheck[],
-  denied: readonly DeniedCheck[],
+  denied: readonly FailedCheck[],
   knownMissing: readonly string[],
   user: string,
 ): string | null {
@@ -57,7 +56,7 @@ export function describeMissingPermissions(
  *
  * @returns null if the user may use the database
  */
-export function describeMissingDatabase(denied: readonly DeniedCheck[], db: number): string | null {
+export function describeMissingDatabase(denied: readonly FailedCheck[], db: number): string | null {
   if (!denied.some(({ error }) => error.message.includes('access database'))) return null;
   return `the ACL user may not use database ${db}; add ${db} to the user's databases (db=), or configure another db`;
 }
@@ -72,7 +71,7 @@ export function shellQuote(word: string): string {
  * Redis checks the command before its keys. If every command that uses a key pattern is denied, we therefore cannot
  * tell whether the pattern is allowed, and have to mention it separately.
  */
-function describeUncheckedPatterns(deniedByAcl: readonly DeniedCheck[], checks: readonly PermissionCheck[]): string {
+function describeUncheckedPatterns(deniedByAcl: readonly FailedCheck[], checks: readonly PermissionCheck[]): string {
   const deniedCommands = deniedByAcl.filter(({ error }) => !isKeySpecific(error.message)).map(({ check }) => check);
   const checkedPatterns = checks.filter((check) => !deniedCommands.includes(check)).map(({ pattern }) => pattern);
   const unchecked = new Set(

@@ -2,14 +2,14 @@
 
 import { nullIfDenied } from '../replies';
 import { type ClusterNode, parseClusterNodes } from '../topology/clusterReplies';
-import type { Connection } from './Connection';
+import type { ServerConnection } from './Connection';
 
-export async function fetchClusterNodes(connection: Connection): Promise<readonly ClusterNode[]> {
+export async function fetchClusterNodes(connection: ServerConnection): Promise<readonly ClusterNode[]> {
   return parseClusterNodes(connection.address, await connection.call('CLUSTER', 'NODES'));
 }
 
 /** Whether a replica is connected to the server; false if INFO is denied. */
-export async function checkForReplicas(connection: Connection): Promise<boolean> {
+export async function checkForReplicas(connection: ServerConnection): Promise<boolean> {
   const info = await nullIfDenied(connection.call('INFO', 'replication'));
   return /^connected_slaves:[1-9]/m.test(String(info));
 }

@@ -6,7 +6,7 @@ import { MasterError } from '../errors';
 import { asArray } from '../replies';
 import { hasHashTag, type Replacements, ScriptAdapter } from '../ScriptAdapter';
 import type { ServerInfo } from '../ServerInfo';
-import type { Connection } from './Connection';
+import type { ServerConnection } from './Connection';
 
 /** The parts of the configuration that decide what scripts need from a server. */
 export interface ScriptNeeds {
@@ -32,7 +32,7 @@ const ADD_HASH_TAG =
   'processes before you start any with the new prefix';
 
 /** Whether the server rejects a script whose keys are in several hash slots. Never rejects. */
-export async function rejectsSeveralSlots(connection: Connection, { keyPrefix }: ScriptNeeds): Promise<boolean> {
+export async function rejectsSeveralSlots(connection: ServerConnection, { keyPrefix }: ScriptNeeds): Promise<boolean> {
   // A cluster is known to do so, and the failed command would show up in its error statistics.
   if (connection.hashTag !== '') return true;
   // Both keys are ones that the ACL has to allow anyway. Without a hash tag, a different last letter changes the slot.
@@ -48,7 +48,7 @@ export async function rejectsSeveralSlots(connection: Connection, { keyPrefix }:
  * @returns null if the server did not run the script, for example because it is out of memory or is migrating the slot
  */
 export async function findRestrictions(
-  connection: Connection,
+  connection: ServerConnection,
   server: ServerInfo,
   hasSlots: boolean,
   needs: ScriptNeeds,
@@ -92,7 +92,11 @@ export function adapterFor(restrictions: Restrictions, hashTag: string, keyPrefi
  *
  * @throws MasterError if no lock can work
  */
-export function checkUnadapted(connection: Connection, restrictions: Restrictions, needs: ScriptNeeds): string | null {
+export function checkUnadapted(
+  connection: ServerConnection,
+  restrictions: Restrictions,
+  needs: ScriptNeeds,
+): string | null {
   const { isSharded, guard, clock } = restrictions;
   if (connection.hashTag !== '' || hasHashTag(needs.keyPrefix)) return null;
   if (isSharded) {

@@ -3,7 +3,7 @@
  * next poll. Pub/sub can lose events and an ACL can deny them, so they only speed up what polling would find.
  */
 
-import type { MasterError } from '../errors';
+import { isDenial } from '../errors';
 import type { TopologyConnection } from './TopologyConnection';
 import type { TopologyListener } from './TopologySource';
 
@@ -39,9 +39,9 @@ export class SentinelEvents {
     this.#isSubscribing = true;
     this.connection.subscribe(channels).then(
       () => (this.#isSubscribing = false),
-      ({ kind }: MasterError) => {
+      (error: unknown) => {
         this.#isSubscribing = false;
-        if (kind === 'no-permission' || kind === 'unknown-command') this.#onDenied();
+        if (isDenial(error)) this.#onDenied();
       },
     );
   }

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../../lib';
+import { IDLE_MS } from '../../../lib/master/connection/Deadlines';
 import {
   addressesOf,
   existsOnAll,
@@ -12,6 +13,7 @@ import {
   useProxies,
 } from '../../support/locks';
 import { until } from '../../support/until';
+import { useWallClockSkips } from './wallClock';
 
 /** Long enough for two tries, and shorter than the round limit. */
 const NODE_TIMEOUT_MS = 1900;
@@ -22,9 +24,10 @@ describe('An idle connection', () => {
   const locks = useLocks();
   const masters = useMasters(3);
   const proxies = useProxies(masters);
+  const skipAhead = useWallClockSkips();
   const isNowhere = (): Promise<boolean> => existsOnNone(masters, 'key');
 
-  /** Opens an instance, and waits until its connections count as idle. */
+  /** Opens an instance whose connections count as idle. */
   async function openIdle(nodeTimeoutMs = NODE_TIMEOUT_MS): Promise<RedisLock> {
     const options = { node_timeout: nodeTimeoutMs, notify: false };
     const lock = await locks.open({ connections: addressesOf(proxies), options });
@@ -32,8 +35,7 @@ describe('An idle connection', () => {
       await lock.tryAcquireLock('123', `other ${Math.random()}`, LONG);
       return lock.getStatus().masters.every(({ roundTripMs }) => (roundTripMs ?? Infinity) < QUICK_MS);
     }, 'all round trips are short');
-    const idleFromMs = performance.now() + 150;
-    await until(() => performance.now() > idleFromMs, 'the connections are idle');
+    skipAhead(IDLE_MS);
     return lock;
   }
 

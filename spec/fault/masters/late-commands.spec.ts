@@ -29,6 +29,8 @@ describe('A connection that is closed or not yet open', () => {
     connection = new Connection(endpointAt(proxy().port), TIMEOUT_MS, {
       onConnected: () => void events.push('connected'),
       onDisconnected: ({ kind }) => void events.push(kind),
+      onOverdue: () => {},
+      onScriptMissing: () => false,
       onMessage: () => {},
       renewProof: async () => null,
     });

@@ -1,23 +1,26 @@
-import { setImmediate as nextTick, setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTick } from 'node:timers/promises';
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
 import { membershipExpiryMs } from '../../../lib/admission/membership';
+import { IDLE_MS } from '../../../lib/master/connection/Deadlines';
 import { addressesOf, collectWarnings, existsOnNone, LONG, useLocks } from '../../support/locks';
 import { blockEventLoop } from '../../support/block';
 import { RedisServer } from '../../support/RedisServer';
 import { TcpProxy } from '../../support/TcpProxy';
 import { until } from '../../support/until';
 import { inBackground } from '../../support/waiting';
+import { useWallClockSkips } from './wallClock';
 
 const NODE_TIMEOUT_MS = 1000;
 /** In relation to `node_timeout`, this is a round trip of 30 ms with the default options. */
 const ONE_WAY_MS = 30;
-/** Longer than the time after which a connection counts as idle. */
-const IDLE_MS = 300;
+/** By how much a freeze exceeds the limit that it is meant to exceed. */
+const MARGIN_MS = 300;
 
 for (const hasClient of [true, false]) {
   describe(`Distant masters ${hasClient ? 'with' : 'without'} the CLIENT command`, () => {
     const locks = useLocks();
+    const skipAhead = useWallClockSkips();
     let servers: readonly RedisServer[];
     let proxies: readonly TcpProxy[];
     let warnings: string[];
@@ -42,7 +45,7 @@ for (const hasClient of [true, false]) {
       const options = { node_timeout: NODE_TIMEOUT_MS, connect_timeout: LONG, ...moreOptions };
       const lock = await locks.open({ connections, options }, collectWarnings(warnings));
       await until(() => areAllReady(lock), 'all masters are ready');
-      await sleep(IDLE_MS);
+      skipAhead(IDLE_MS);
       warnings.length = 0;
       return lock;
     }
@@ -69,7 +72,7 @@ for (const hasClient of [true, false]) {
     it('grant the first lock after a freeze that outlasted the membership and the connections', async () => {
       const lock = await openIdle(3, { restart_guard: 2000 });
       for (const proxy of proxies) proxy.halfOpen();
-      blockEventLoop(membershipExpiryMs(2000) + IDLE_MS);
+      blockEventLoop(membershipExpiryMs(2000) + MARGIN_MS);
 
       expect(await lock.tryAcquireLock(null, 'key', 10_000)).to.equal(true);
     });
@@ -79,7 +82,7 @@ for (const hasClient of [true, false]) {
       const interrupted = inBackground(lock.tryAcquireLock(null, 'other', LONG));
       await nextTick();
       proxies[0]?.halfOpen();
-      blockEventLoop(2 * NODE_TIMEOUT_MS + IDLE_MS);
+      blockEventLoop(2 * NODE_TIMEOUT_MS + MARGIN_MS);
 
       expect(await lock.tryAcquireLock(null, 'key', LONG)).to.equal(true);
       await Promise.allSettled([interrupted]);

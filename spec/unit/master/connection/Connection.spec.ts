@@ -20,6 +20,8 @@ describe('Connection', () => {
     const failure = await new Promise<MasterError>((resolve) => {
       const connection = new Connection(endpoint, 100, {
         onConnected: () => {},
+        onOverdue: () => {},
+        onScriptMissing: () => false,
         onMessage: () => {},
         renewProof: async () => null,
         onDisconnected: (error) => void connection.close().then(() => resolve(error)),

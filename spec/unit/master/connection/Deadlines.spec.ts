@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { spy, useFakeTimers, type SinonFakeTimers, type SinonSpy } from 'sinon';
-import { Deadlines } from '../../../../lib/master/connection/Deadlines';
+import { Deadlines, IDLE_MS } from '../../../../lib/master/connection/Deadlines';
 
 const TIMEOUT_MS = 100;
 
@@ -122,7 +122,7 @@ describe('Deadlines', () => {
     deadlines.onSent();
     deadlines.onReply();
     deadlines.onSent();
-    time.tick(10 * TIMEOUT_MS);
+    time.tick(IDLE_MS + 1);
     expect(deadlines.isIdle).to.equal(true);
     deadlines.clear();
 
@@ -235,6 +235,64 @@ describe('Deadlines', () => {
     expect(time.countTimers()).to.equal(0);
   });
 
+  describe('whose owner keeps waiting', () => {
+    let drops: number;
+    beforeEach(() => {
+      drops = 0;
+      deadlines = new Deadlines(TIMEOUT_MS, (_, keepWaiting) => (keepWaiting === null ? (drops += 1) : keepWaiting()));
+    });
+
+    async function advance(ms: number): Promise<void> {
+      for (let step = 0; step < ms; step += 10) {
+        time.tick(10);
+        await expirations();
+      }
+    }
+
+    it('make each caller give up after its own timeout, and end the connection after four', async () => {
+      const [first, second] = [spy(), spy()];
+      deadlines.onSent(null, first);
+      await advance(150);
+      deadlines.onSent(null, second);
+      await advance(90);
+      expect([first.callCount, second.callCount]).to.eql([1, 0]);
+
+      await advance(10);
+      expect([first.callCount, second.callCount]).to.eql([1, 1]);
+      await advance(140);
+      expect(drops).to.equal(0);
+      await advance(10);
+      expect(drops).to.equal(1);
+    });
+
+    it('give the next command its whole timeout once the overdue reply has arrived', async () => {
+      const giveUp = spy();
+      deadlines.onSent();
+      await advance(350);
+      deadlines.onReply();
+      deadlines.onSent(null, giveUp);
+      await advance(90);
+      expect(giveUp.callCount).to.equal(0);
+
+      await advance(10);
+      expect([giveUp.callCount, drops]).to.eql([1, 0]);
+    });
+
+    for (const [commands, giveUp, expected] of [
+      ['an upload', null, 0],
+      ['votes', () => {}, 1],
+    ] as const) {
+      it(`${expected === 0 ? 'keep' : 'end'} a connection that slowly works through ${commands}`, async () => {
+        for (let sent = 0; sent < 3; sent++) deadlines.onSent(null, giveUp);
+        await advance(300);
+        deadlines.onReply();
+        await advance(300);
+
+        expect(drops).to.equal(expected);
+      });
+    }
+  });
+
   it('are cancelled when the connection closes', async () => {
     deadlines.onSent();
     deadlines.onSent();
@@ -317,10 +375,10 @@ describe('Deadlines', () => {
   it('consider a connection idle if nothing is in flight and its last reply is old', () => {
     const seen = [deadlines.isIdle];
     for (const step of [
-      () => time.tick(1000),
+      () => time.tick(IDLE_MS + 1),
       () => deadlines.onSent(),
       () => deadlines.onReply(),
-      () => time.tick(1000),
+      () => time.tick(IDLE_MS + 1),
       () => deadlines.onSent(),
       () => deadlines.clear(),
     ]) {

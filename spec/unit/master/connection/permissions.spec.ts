@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import { describeMissingDatabase, type DeniedCheck } from '../../../../lib/master/connection/permissions';
+import { describeMissingDatabase, type FailedCheck } from '../../../../lib/master/connection/permissions';
 import { fromErrorReply } from '../../../../lib/master/errors';
 
-const deniedWith = (reply: string): readonly DeniedCheck[] => {
+const deniedWith = (reply: string): readonly FailedCheck[] => {
   const check = { permission: '+get', command: ['get', 'a'], pattern: null, isRequired: true } as const;
   return [{ check, error: fromErrorReply('a:6379', new Error(reply)) }];
 };
