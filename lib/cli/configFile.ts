@@ -26,6 +26,7 @@ const MAX_TOKENS = 80_000;
 type FileErrorFactory = (problem: string) => UsageError;
 
 const QUOTE_SPECIAL = 'Put quotes around a value that begins with a special character such as @, %, *, { or [';
+const REMOVE_FENCE = 'Remove the lines with ```, which belong to Markdown';
 const CHECK_BRACKETS = 'Check for a missing comma, bracket or closing quote';
 
 /** The parser's own messages can quote the file, and so a password. These explanations replace them. */
@@ -133,7 +134,11 @@ function parse(text: string, fileError: FileErrorFactory): object {
     const options = { logLevel: 'error', merge: true, uniqueKeys: false, prettyErrors: false, lineCounter } as const;
     const document = parseDocument(text, options);
     const [error] = document.errors;
-    if (error !== undefined) throw invalid(error.pos[0], SYNTAX_ADVICE[error.code] ?? QUOTE_SPECIAL);
+    if (error !== undefined) {
+      const [offset] = error.pos;
+      const advice = text.startsWith('```', offset) ? REMOVE_FENCE : SYNTAX_ADVICE[error.code];
+      throw invalid(offset, advice ?? QUOTE_SPECIAL);
+    }
     const duplicate = duplicateKeyOffset(document);
     if (duplicate !== null) throw invalid(duplicate, 'The key appears twice in its section. Remove the duplicate');
     config = markMisreadValues(document).toJS();

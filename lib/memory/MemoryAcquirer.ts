@@ -94,7 +94,10 @@ export class MemoryAcquirer {
     const holders = this.#holdersFor(key, attempt);
     const isAvailable = takesAnyReservation === '1' ? holders.every(isReservation) : holders.length === 0;
     if (!hasYielded && (isAvailable || isSoleHolder(holders, attempt))) return this.#grant([key], attempt);
+    return this.#refusePermit(key, holders, attempt, hasYielded);
+  }
 
+  #refusePermit(key: string, holders: readonly KeyHolder[], attempt: Attempt, hasYielded: boolean): unknown {
     const [holderId, owner, keyFingerprint = null] = describeHolders(holders);
     const permitCount = kindOf(attempt.token).permitCount ?? 1;
     const search = this.#findPermit(key, permitCount);
