@@ -11,10 +11,12 @@ import {
   NO_NOTIFY,
   READER_WAITER,
 } from '../../../lib/protocol/constants';
+import { EXTEND } from '../../../lib/protocol/extend';
 import {
   ACQUIRE_MUTEX,
   ACQUIRE_PERMIT,
   ACQUIRE_READER,
+  EXCLUSIVE,
   permitKey,
   READER,
   semaphoreOf,
@@ -100,6 +102,25 @@ describe('The memory:// server at the limits of the scripts', () => {
       await acquire(count, LONG / 2, count + 1);
 
       expectSame(...(await acquire(1, LONG)), 'a further caller');
+    });
+  }
+
+  for (const [script, kind] of [
+    [ACQUIRE_MUTEX, EXCLUSIVE],
+    [ACQUIRE_READER, READER],
+  ] as const) {
+    it(`shortens a lock of the kind ${kind.name} only if no later extension has overtaken the request`, async () => {
+      const [previous, token] = [newToken(kind), newToken(kind)];
+      await run(script, ['key'], [previous, LONG]);
+      for (const [ttlMs, maxReplacedMs] of [
+        [LONG / 2, LONG / 2],
+        [LONG / 4, LONG / 4],
+        [LONG / 4, LONG / 2],
+        [LONG / 8, ''],
+      ] as const) {
+        expect(await run(EXTEND, ['key'], [token, ttlMs, '1', '1', maxReplacedMs, previous])).to.eql([1, 1]);
+        expectSame(...(await run(READ_KEY, ['key'], [])), `${ttlMs} ms in place of at most ${maxReplacedMs}`);
+      }
     });
   }
 
