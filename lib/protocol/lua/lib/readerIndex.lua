@@ -40,10 +40,10 @@ end
 
 -- Removes expired tokens from the sorted set. Returns false if that is denied.
 local function dropExpiredReaders(key)
-  local first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
-  while first[2] and tonumber(first[2]) <= nowMs() do
+  local earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+  while earliest[2] and tonumber(earliest[2]) <= nowMs() do
     if redis.pcall('zpopmin', expiriesKey(key)).err then return false end
-    first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+    earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
   end
   return true
 end
