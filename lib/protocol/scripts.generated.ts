@@ -297,10 +297,10 @@ local function describeHolder(key, value)
     redis.pcall('del', offsetsKey(key))
   end
   local function dropExpiredReaders(key)
-    local first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
-    while first[2] and tonumber(first[2]) <= nowMs() do
+    local earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+    while earliest[2] and tonumber(earliest[2]) <= nowMs() do
       if redis.pcall('zpopmin', expiriesKey(key)).err then return false end
-      first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+      earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
     end
     return true
   end
@@ -742,10 +742,10 @@ local function describeHolder(key, value)
     redis.pcall('del', offsetsKey(key))
   end
   local function dropExpiredReaders(key)
-    local first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
-    while first[2] and tonumber(first[2]) <= nowMs() do
+    local earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+    while earliest[2] and tonumber(earliest[2]) <= nowMs() do
       if redis.pcall('zpopmin', expiriesKey(key)).err then return false end
-      first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+      earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
     end
     return true
   end
@@ -1114,10 +1114,10 @@ local function describeHolder(key, value)
     redis.pcall('del', offsetsKey(key))
   end
   local function dropExpiredReaders(key)
-    local first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
-    while first[2] and tonumber(first[2]) <= nowMs() do
+    local earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+    while earliest[2] and tonumber(earliest[2]) <= nowMs() do
       if redis.pcall('zpopmin', expiriesKey(key)).err then return false end
-      first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+      earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
     end
     return true
   end
@@ -1440,10 +1440,10 @@ local function invalidateIndex(key)
   redis.call('setrange', key, 8 + 1, '1')
 end
 local function dropExpiredReaders(key)
-  local first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
-  while first[2] and tonumber(first[2]) <= nowMs() do
+  local earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+  while earliest[2] and tonumber(earliest[2]) <= nowMs() do
     if redis.pcall('zpopmin', expiriesKey(key)).err then return false end
-    first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+    earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
   end
   return true
 end
@@ -1849,10 +1849,10 @@ local function removeToken(key, ourTokens)
         redis.pcall('del', offsetsKey(key))
       end
       local function dropExpiredReaders(key)
-        local first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
-        while first[2] and tonumber(first[2]) <= nowMs() do
+        local earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+        while earliest[2] and tonumber(earliest[2]) <= nowMs() do
           if redis.pcall('zpopmin', expiriesKey(key)).err then return false end
-          first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+          earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
         end
         return true
       end
@@ -2233,10 +2233,10 @@ local function findLock(key, ourTokens)
       redis.pcall('del', offsetsKey(key))
     end
     local function dropExpiredReaders(key)
-      local first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
-      while first[2] and tonumber(first[2]) <= nowMs() do
+      local earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+      while earliest[2] and tonumber(earliest[2]) <= nowMs() do
         if redis.pcall('zpopmin', expiriesKey(key)).err then return false end
-        first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+        earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
       end
       return true
     end
@@ -3114,10 +3114,10 @@ local function removeToken(key, ourTokens)
         redis.pcall('del', offsetsKey(key))
       end
       local function dropExpiredReaders(key)
-        local first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
-        while first[2] and tonumber(first[2]) <= nowMs() do
+        local earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+        while earliest[2] and tonumber(earliest[2]) <= nowMs() do
           if redis.pcall('zpopmin', expiriesKey(key)).err then return false end
-          first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+          earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
         end
         return true
       end
@@ -3560,10 +3560,10 @@ local function findLock(key, ourTokens)
       redis.pcall('del', offsetsKey(key))
     end
     local function dropExpiredReaders(key)
-      local first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
-      while first[2] and tonumber(first[2]) <= nowMs() do
+      local earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+      while earliest[2] and tonumber(earliest[2]) <= nowMs() do
         if redis.pcall('zpopmin', expiriesKey(key)).err then return false end
-        first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+        earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
       end
       return true
     end
@@ -3739,10 +3739,10 @@ local function findLock(key, ourTokens)
       redis.pcall('del', offsetsKey(key))
     end
     local function dropExpiredReaders(key)
-      local first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
-      while first[2] and tonumber(first[2]) <= nowMs() do
+      local earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+      while earliest[2] and tonumber(earliest[2]) <= nowMs() do
         if redis.pcall('zpopmin', expiriesKey(key)).err then return false end
-        first = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+        earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
       end
       return true
     end
@@ -3879,9 +3879,9 @@ return 1
 `,
   writePlainKeys: `--!df flags=allow-undeclared-keys
 if redis.replicate_commands then redis.replicate_commands() end
-local token, ttlMs = ARGV[1], ARGV[2]
+local token, ttlMs, maxReplacedMs = ARGV[1], ARGV[2], tonumber(ARGV[3])
 local isReplaceable = { [token] = true }
-for i = 3, #ARGV do isReplaceable[ARGV[i]] = true end
+for i = 4, #ARGV do isReplaceable[ARGV[i]] = true end
 local blockers = {}
 for _, key in ipairs(KEYS) do
   local keyType = redis.call('type', key).ok
@@ -3892,7 +3892,10 @@ for _, key in ipairs(KEYS) do
   end
 end
 if #blockers == 0 then
-  for _, key in ipairs(KEYS) do redis.call('set', key, token, 'PX', ttlMs) end
+  for _, key in ipairs(KEYS) do
+    local isOvertaken = maxReplacedMs and redis.call('pttl', key) > maxReplacedMs and redis.call('get', key) == token
+    if not isOvertaken then redis.call('set', key, token, 'PX', ttlMs) end
+  end
 end
 return blockers
 `,

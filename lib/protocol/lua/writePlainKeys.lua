@@ -7,7 +7,8 @@
 
   ARGV[1]   lock token
   ARGV[2]   TTL in ms
-  ARGV[3..] other values that may be overwritten
+  ARGV[3]   the longest remaining time in ms that the TTL may replace (see extend.lua); empty for any
+  ARGV[4..] other values that may be overwritten
 
   Replies:
     {}                written
@@ -16,9 +17,9 @@
 
   ../README.md defines the terms.
 ]]
-local token, ttlMs = ARGV[1], ARGV[2]
+local token, ttlMs, maxReplacedMs = ARGV[1], ARGV[2], tonumber(ARGV[3])
 local isReplaceable = { [token] = true }
-for i = 3, #ARGV do isReplaceable[ARGV[i]] = true end
+for i = 4, #ARGV do isReplaceable[ARGV[i]] = true end
 
 local blockers = {}
 for _, key in ipairs(KEYS) do
@@ -31,6 +32,10 @@ for _, key in ipairs(KEYS) do
 end
 
 if #blockers == 0 then
-  for _, key in ipairs(KEYS) do redis.call('set', key, token, 'PX', ttlMs) end
+  for _, key in ipairs(KEYS) do
+    -- This write may have been delayed or resent by the client, and a later one may have set a longer TTL.
+    local isOvertaken = maxReplacedMs and redis.call('pttl', key) > maxReplacedMs and redis.call('get', key) == token
+    if not isOvertaken then redis.call('set', key, token, 'PX', ttlMs) end
+  end
 end
 return blockers
