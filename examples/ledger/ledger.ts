@@ -44,6 +44,9 @@ export interface Verdict {
 /**
  * Appends one line with the next number. Like most programs that change shared data, it reads, modifies and writes. If
  * two workers do this at the same time, the later write erases the other worker's line. Only the lock prevents that.
+ *
+ * The ledger has no fencing, so a worker that is paused for longer than the TTL could still erase a line. The demo pauses
+ * only masters. See ../fencing for resources that are safe from a paused holder too.
  */
 export async function append(ledger: string, worker: string, line: number): Promise<void> {
   const text = await readFile(ledger, 'utf8');

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FencedFile, StaleTokenError } from '../../../examples/fencing/FencedFile';
@@ -18,8 +19,8 @@ describe('The fenced file', () => {
   });
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-  const errorOf = (write: Promise<void>) =>
-    write.then(
+  const errorOf = (call: Promise<unknown>) =>
+    call.then(
       () => null,
       (error: unknown) => error,
     );
@@ -39,6 +40,37 @@ describe('The fenced file', () => {
     expect(error).to.be.instanceOf(StaleTokenError);
     expect(await file.read()).to.equal('the second');
     expect(readdirSync(folder)).to.deep.equal([`stock.txt.${current?.fencingToken}`]);
+  });
+
+  it('rejects a late write as soon as a later holder has read, so that no update is lost', async () => {
+    const [first, second] = [{ fencingToken: 2 }, { fencingToken: 3 }];
+    await file.write({ fencingToken: 1 }, '100');
+    const readByFirst = Number(await file.read(first));
+    const readBySecond = Number(await file.read(second));
+
+    expect(await errorOf(file.write(first, String(readByFirst + 10)))).to.be.instanceOf(StaleTokenError);
+    expect(await errorOf(file.read(first))).to.be.instanceOf(StaleTokenError);
+    expect(await file.read()).to.equal('100');
+    await file.write(second, String(readBySecond + 1));
+
+    expect(await file.read()).to.equal('101');
+    expect(readdirSync(folder)).to.deep.equal(['stock.txt.3']);
+  });
+
+  it('keeps every accepted update of holders that read and write at the same time', async () => {
+    const append = async (lease: { fencingToken: number }): Promise<void> => {
+      // The holders start a few file operations apart, so that their steps interleave in many ways.
+      for (let turn = 0; turn < (lease.fencingToken * lease.fencingToken) / 5; turn++) await stat(folder);
+      await file.write(lease, `${(await file.read(lease)) ?? ''} ${lease.fencingToken}`);
+    };
+    const tokens = Array.from({ length: 40 }, (_, index) => index + 1);
+
+    const errors = await Promise.all(tokens.map((fencingToken) => errorOf(append({ fencingToken }))));
+
+    const accepted = tokens.filter((_, index) => errors[index] === null);
+    expect(accepted).to.include(40);
+    expect((await file.read())?.split(' ').map(Number)).to.include.members(accepted);
+    for (const error of errors.filter((error) => error !== null)) expect(error).to.be.instanceOf(StaleTokenError);
   });
 
   it('accepts several writes of one holder', async () => {
