@@ -1,0 +1,66 @@
+# Publishes the package when a tag such as v1.2.0 is pushed. CONTRIBUTING.md describes the steps of a release.
+name: Release
+
+on:
+  push:
+    tags: ['v[0-9]*']
+
+permissions:
+  contents: read
+
+jobs:
+  ci:
+    uses: ./.github/workflows/ci.yml
+
+  # The build runs development dependencies, so it is kept out of the job that may publish.
+  pack:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - name: Check that the tag names the version in package.json
+        run: |
+          version=$(node --print 'require("./package.json").version')
+          if [[ $GITHUB_REF_NAME != "v$version" ]]; then
+            echo "::error::The tag is $GITHUB_REF_NAME, but package.json has the version $version."
+            exit 1
+          fi
+      - run: npm ci
+      - run: npm pack
+      - uses: actions/upload-artifact@v4
+        with:
+          name: package
+          path: '*.tgz'
+          if-no-files-found: error
+
+  publish:
+    needs: [ci, pack]
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    environment: npm
+    permissions:
+      # npm uses this token to sign the provenance statement, and to identify the workflow as a trusted publisher.
+      id-token: write
+    steps:
+      # Trusted publishing needs npm 11.5.1 or later, which Node.js 24 includes.
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - uses: actions/download-artifact@v4
+        with:
+          name: package
+      - name: Publish with provenance
+        env:
+          # A trusted publisher can be configured only for a package that exists, so the first release needs this secret.
+          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
+          # A prerelease such as v1.2.0-rc.1 must not become the version that `npm install` picks.
+          DIST_TAG: ${{ contains(github.ref_name, '-') && 'next' || 'latest' }}
+        run: |
+          if [[ -n $NPM_TOKEN ]]; then
+            registry=$(npm config get registry)
+            npm config set "${registry#*:}:_authToken" "$NPM_TOKEN"
+          fi
+          npm publish ./*.tgz --provenance --access public --tag "$DIST_TAG"
