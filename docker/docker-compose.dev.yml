@@ -4,13 +4,15 @@
 # There is no replication, because Redlock needs independent masters: a replica that is promoted after its master fails
 # may lack the most recent locks.
 #
-# With appendonly, a master that restarts keeps its locks, except at most those of the last second. Each master has its
-# own volume. The containers have no fixed names, so that their names do not collide between Compose projects.
+# Each master writes every change to its own volume before it replies, so it keeps its locks when it restarts. Set
+# `durable: true` in your RedisLock to say so. Otherwise locking stops for a minute after you restart all masters.
+#
+# The containers have no fixed names, so that their names do not collide between Compose projects.
 name: redlock-dev
 
 x-master: &master
   image: redis:7-alpine
-  command: redis-server --save "" --appendonly yes --appendfsync everysec --maxmemory-policy noeviction
+  command: redis-server --save "" --appendonly yes --appendfsync always --maxmemory-policy noeviction
   restart: unless-stopped
   healthcheck:
     # redis-cli also exits with 0 after an error reply such as LOADING, so the check looks for PONG.

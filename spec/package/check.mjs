@@ -9,8 +9,9 @@ import { application, BUNDLER_PACKAGES, makeBundles } from './bundles.mjs';
 import { checkCompile, MODULE_SETTINGS } from './compile.mjs';
 import { checkCompilers, COMPILERS, COMPILER_PACKAGES } from './compilers.mjs';
 import { COMMONJS, ESM } from './consumer.mjs';
-import { checkBuilt, checkDeclarations, checkExports, checkFileList } from './contents.mjs';
+import { checkBuilt, checkDeclarations, checkExampleImports, checkExports, checkFileList } from './contents.mjs';
 import { demand } from './demand.mjs';
+import { checkLinks } from './links.mjs';
 import { check, inFolder, run } from './steps.mjs';
 import { install, pack, ROOT } from './tarball.mjs';
 
@@ -61,6 +62,8 @@ async function checkPackage(folder) {
   const installed = join(project, 'node_modules', name);
   const manifest = readJson(join(installed, 'package.json'));
   await check('exports puts types first and points to files that exist', () => checkExports(manifest, files));
+  await check('every relative link in its Markdown files leads to a packed file', () => checkLinks(installed, files));
+  await check('the examples import only packages and each other', () => checkExampleImports(installed, files));
   await check('no declaration imports redlock or ioredis', () => checkDeclarations(installed));
   await check('no peer dependency is needed', () => checkPeers(manifest, project));
   await check('it loads with require', () => checkRun(project, 'consumer.cjs', COMMONJS));

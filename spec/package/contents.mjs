@@ -5,7 +5,9 @@ import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
 import { demand } from './demand.mjs';
 
-const DOCUMENTS = ['CHANGELOG.md', 'LICENSE', 'README.md', 'package.json'];
+const DOCUMENTS = ['CHANGELOG.md', 'CONTRIBUTING.md', 'LICENSE', 'README.md', 'SECURITY.md', 'package.json'];
+/** The files that users copy. They include TypeScript sources, and tests for users' own code. */
+const EXAMPLE = /^(examples\/|docker\/docker-compose\.dev\.yml$)/;
 /** The README links to the manual with relative paths, so the package includes all of it. */
 const MANUAL = fileURLToPath(new URL('../../docs', import.meta.url));
 const TEST_FILE = /(^|\/)(spec|tests?|__tests__)\/|[.-](spec|test)\./;
@@ -17,16 +19,30 @@ function filesBelow(folder) {
     .map((entry) => relative(folder, join(entry.parentPath, entry.name)).replaceAll(sep, '/'));
 }
 
-export function checkFileList(files) {
+export function checkFileList(allFiles) {
+  const files = allFiles.filter((file) => !EXAMPLE.test(file));
   const documents = [...DOCUMENTS, ...filesBelow(MANUAL).map((file) => `docs/${file}`)];
   const missing = documents.filter((file) => !files.includes(file));
   demand(missing.length === 0, `the tarball lacks ${missing.join(', ')}`);
   const strays = files.filter((file) => !documents.includes(file) && !file.startsWith('dist/'));
-  demand(strays.length === 0, `the tarball contains more than dist/ and the documentation: ${strays.join(', ')}`);
+  demand(strays.length === 0, `the tarball contains more than dist/, the manual and examples: ${strays.join(', ')}`);
   const tests = files.filter((file) => TEST_FILE.test(file));
   demand(tests.length === 0, `the tarball contains test files: ${tests.join(', ')}`);
   const sources = files.filter((file) => /\.[cm]?tsx?$/.test(file) && !/\.d\.[cm]?ts$/.test(file));
   demand(sources.length === 0, `the tarball contains sources: ${sources.join(', ')}`);
+}
+
+/** An example that imports `lib/` or a test helper works in the repository, but not for a user who copies it. */
+export function checkExampleImports(installed, files) {
+  const sources = files.filter((file) => EXAMPLE.test(file) && /\.m?ts$/.test(file));
+  demand(sources.length > 0, 'the tarball contains no examples');
+  for (const file of sources) {
+    const { importedFiles } = ts.preProcessFile(readFileSync(join(installed, file), 'utf8'));
+    for (const { fileName } of importedFiles.filter(({ fileName }) => fileName.startsWith('.'))) {
+      const target = `${posix.join(posix.dirname(file), fileName)}.ts`;
+      demand(files.includes(target), `${file} imports ${fileName}, which is not in the tarball`);
+    }
+  }
 }
 
 /** The compiler does not remove the output of deleted sources, so a stale dist/ could publish it. */

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { RedisLock } from '../../lib';
 import { GUARD_KEY } from '../../lib/protocol/constants';
+import { checkAclFile } from '../examples/aclFile';
 import { LOCK_USES } from '../support/lockUses';
 import { MasterConnection } from '../support/MasterConnection';
 import { RedisServer } from '../support/RedisServer';
@@ -39,6 +40,8 @@ export const CASES: Readonly<Record<string, Case>> = {
       assert.equal(await lock.tryAcquireLock(null, 'key', 9_000), true);
     });
   },
+
+  'ACL file': (_server, binary) => checkAclFile(binary),
 
   /** `open` reports every missing ACL permission, and its probes do not disconnect other clients. */
   async 'missing permissions'(server) {

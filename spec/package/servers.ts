@@ -5,9 +5,10 @@
  * of a server binary.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { aclTextFor } from '../examples/aclFile';
 import { onProcessExit } from '../support/onProcessExit';
 import { RedisServer } from '../support/RedisServer';
 import { removeFolder } from '../support/removeFolder';
@@ -34,21 +35,15 @@ function nameOf(binary: string): string {
   return `${program.toLowerCase()} ${version}`;
 }
 
-/** The ACL permissions that the manual lists. */
-function documentedPermissions(): readonly string[] {
-  const page = readFileSync(join(ROOT, 'docs', 'operations.md'), 'utf8');
-  return [...page.matchAll(/^\+.*$/gm)].flatMap(([line]) => line.split(' '));
-}
-
-/** Server arguments for an ACL user with only the documented permissions. Redis 6.0 has no channel permissions. */
-function userFor(name: string): readonly string[] {
-  const channels = name.startsWith('redis 6.0.') ? [] : ['&redlock:free:*'];
-  return ['--user', 'app', 'on', '>secret', '~contract/*', '~redlock:*', ...channels, ...documentedPermissions()];
+/** Server arguments for the user `app` of the example ACL file, with access to the contract's keys. */
+function userFor(binary: string): readonly string[] {
+  const rules = /^user app (.*)$/m.exec(aclTextFor(binary))?.[1] ?? '';
+  return ['--user', 'app', ...rules.split(' '), '>secret', '~contract/*', '~redlock:*'];
 }
 
 async function runContract(binary: string): Promise<Row> {
   const name = nameOf(binary);
-  const servers = await Promise.all([1, 2, 3].map(() => RedisServer.start({ binary, args: userFor(name) })));
+  const servers = await Promise.all([1, 2, 3].map(() => RedisServer.start({ binary, args: userFor(binary) })));
   try {
     const uris = servers.map(({ host, port }) => `redis://app:secret@${host}:${port}`);
     const command = [process.execPath, '--no-warnings', 'spec/package/contract.mjs'];

@@ -1,0 +1,94 @@
+# Three independent Redis masters for locks.
+#
+# 1. Replace the three passwords in a copy of ../redis/users.acl, and store the result in a Secret:
+#    kubectl create secret generic locks-users --from-file=users.acl --from-literal=probe-password=PROBE_PASSWORD
+# 2. kubectl apply -f locks.yml
+# 3. Connect as the user `app` to locks-0.locks, locks-1.locks and locks-2.locks, with `key_prefix: 'app:'`.
+#
+# Set `durable: true` in every service that uses these masters. Otherwise locking stops for a minute whenever two of them
+# restart together. With that setting, never restore a master's volume from a backup or snapshot.
+apiVersion: v1
+kind: Service
+metadata:
+  name: locks
+spec:
+  clusterIP: None
+  # Clients must be able to find a new pod before it counts as ready. See the readiness probe.
+  publishNotReadyAddresses: true
+  selector: { app: locks }
+  ports: [{ name: redis, port: 6379 }]
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: locks
+spec:
+  serviceName: locks
+  replicas: 3
+  # By default, Kubernetes does not replace a pod while one with a lower number is down.
+  podManagementPolicy: Parallel
+  # A rollout stops at a pod that fails soon after it became ready.
+  minReadySeconds: 10
+  selector:
+    matchLabels: { app: locks }
+  template:
+    metadata:
+      labels: { app: locks }
+    spec:
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app: locks }
+      containers:
+        - name: redis
+          image: redis:8
+          args:
+            - redis-server
+            - --aclfile
+            - /etc/redis/users.acl
+            - --appendonly
+            - 'yes'
+            - --appendfsync
+            - always
+            - --maxmemory-policy
+            - noeviction
+          ports: [{ name: redis, containerPort: 6379 }]
+          env:
+            - name: PROBE_PASSWORD
+              valueFrom:
+                secretKeyRef: { name: locks-users, key: probe-password }
+          readinessProbe:
+            exec:
+              # redis-cli also exits with 0 after an error reply such as LOADING, so the probe looks for PONG.
+              command: [sh, -c, 'REDISCLI_AUTH=$PROBE_PASSWORD redis-cli --user probe ping | grep -q PONG']
+            # Once this pod is ready, a rollout or a node drain may stop the next one. Clients must have reached this pod
+            # by then, but it has a new IP address, and the cluster's DNS may serve the old one for 30 s. minReadySeconds
+            # is no substitute, because drains ignore it, and so do rollouts of parallel pods in older Kubernetes versions.
+            initialDelaySeconds: 35
+            periodSeconds: 2
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: users, mountPath: /etc/redis, readOnly: true }
+      volumes:
+        - name: users
+          secret:
+            secretName: locks-users
+            items: [{ key: users.acl, path: users.acl }]
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 1Gi }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: locks
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: locks }

@@ -1,0 +1,115 @@
+import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, mkdtempSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import { Pool } from 'pg';
+import { updateReport } from '../../examples/fencing/postgres';
+import type { RedisLock } from '../../lib';
+import { addressesOf, useLocks, useMasters } from '../support/locks';
+import { onProcessExit } from '../support/onProcessExit';
+import { removeFolder } from '../support/removeFolder';
+import { until } from '../support/until';
+import { findProgram, ROOT } from './programs';
+
+/** PostgreSQL refuses to run as root, so root runs it as the user `nobody`. */
+const ACCOUNT = process.getuid?.() === 0 ? { uid: 65534, gid: 65534 } : {};
+
+/** Starts a server that listens only on a socket in the folder. */
+function startPostgres(folder: string): ChildProcess {
+  const options = { ...ACCOUNT, cwd: folder, stdio: 'pipe' } as const;
+  const initArgs = ['--pgdata=data', '--username=example', '--auth=trust', '--no-locale', '--no-sync'];
+  execFileSync(findProgram('initdb', 'postgresql'), initArgs, options);
+  const args = ['-D', 'data', '-k', folder, '-p', '5432', '-c', 'listen_addresses=', '-c', 'fsync=off'];
+  return spawn(findProgram('postgres', 'postgresql'), args, { ...options, stdio: 'ignore' });
+}
+
+describe('examples/fencing/postgres.ts on PostgreSQL', () => {
+  const masters = useMasters(3);
+  const locks = useLocks();
+  let server: ChildProcess | undefined;
+  let db: Pool;
+
+  before(async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'postgres-'));
+    onProcessExit(() => removeFolder(folder));
+    if ('uid' in ACCOUNT) chmodSync(folder, 0o703);
+    db = new Pool({ host: folder, port: 5432, user: 'example', database: 'postgres' });
+    server = startPostgres(folder);
+    onProcessExit(() => server?.kill('SIGQUIT'));
+    await until(async () => (await db.query('SELECT 1')).rowCount === 1, 'PostgreSQL responds');
+    await db.query(
+      /CREATE TABLE .*;/.exec(readFileSync(join(ROOT, 'examples/fencing/postgres.ts'), 'utf8'))?.[0] ?? '',
+    );
+  });
+  beforeEach(() => db.query("TRUNCATE reports; INSERT INTO reports VALUES ('17', 'start')"));
+  after(async () => {
+    await db.end();
+    if (server?.kill('SIGTERM')) await once(server, 'exit');
+  });
+
+  const open = (): Promise<RedisLock> => locks.open({ connections: addressesOf(masters) });
+  const storedBody = async () => (await db.query<{ body: string }>('SELECT body FROM reports')).rows[0]?.body;
+
+  /** Starts an update that appends `text`, and resolves when it has read the report. It writes when it is resumed. */
+  async function pauseAfterRead(lock: RedisLock, text: string): Promise<() => Promise<void>> {
+    let resume: (() => void) | undefined;
+    const update = updateReport(lock, db, '17', async (body) => {
+      await new Promise<void>((resolve) => (resume = resolve));
+      return `${body} ${text}`;
+    });
+    await Promise.race([update, until(() => resume !== undefined, 'the report is read')]);
+    return () => {
+      resume?.();
+      return update;
+    };
+  }
+
+  /** Two holders have read the report, and the first has lost its lock without noticing. */
+  async function twoHolders() {
+    const [first, second] = await Promise.all([open(), open()]);
+    const resumeFirst = await pauseAfterRead(first, 'first');
+    await second.forceRelease(null, 'reports/17');
+    return { resumeFirst, resumeSecond: await pauseAfterRead(second, 'second') };
+  }
+
+  const messageOf = (update: Promise<void>): Promise<string> => update.then(() => 'saved', String);
+
+  it('saves the updates of successive holders', async () => {
+    const [first, second] = await Promise.all([open(), open()]);
+
+    for (const lock of [first, second, first]) await updateReport(lock, db, '17', (body) => `${body}!`);
+
+    expect(await storedBody()).to.equal('start!!!');
+  });
+
+  it('rejects a late write as soon as the next holder has read', async () => {
+    const { resumeFirst, resumeSecond } = await twoHolders();
+
+    const outcome = await messageOf(resumeFirst());
+
+    expect(await storedBody()).to.equal('start');
+    expect(outcome).to.include('not saved');
+    await resumeSecond();
+    expect(await storedBody()).to.equal('start second');
+  });
+
+  it('rejects a late write after the next holder has written', async () => {
+    const { resumeFirst, resumeSecond } = await twoHolders();
+    await resumeSecond();
+
+    expect(await messageOf(resumeFirst())).to.include('not saved');
+    expect(await storedBody()).to.equal('start second');
+  });
+
+  it('does not let a holder claim a row that has a higher token, or that does not exist', async () => {
+    const lock = await open();
+    await db.query('UPDATE reports SET fence = $1', [Number.MAX_SAFE_INTEGER]);
+
+    for (const id of ['17', '18']) {
+      expect(await messageOf(updateReport(lock, db, id, () => 'changed'))).to.include('does not exist, or a later');
+    }
+    expect(await storedBody()).to.equal('start');
+  });
+});
