@@ -44,7 +44,7 @@ export class Observer {
       ...counters.map((component) => countersSink(component, name)),
       ...find<ITracer>('tracer').map(tracerSink),
       diagnosticsChannelSink,
-      (event) => instrumentation.telemetry?.record(event, name),
+      (event) => instrumentation.telemetry?.record(event),
     ];
     this.#hasCounters = counters.length > 0;
   }

@@ -54,7 +54,8 @@ export class GaugeGroup {
   }
 }
 
-function measure({ held, waiters, masters }: Gauges): readonly Measurement[] {
+/** The gauges of one sample. Those of a master are named `GAUGE.MASTER`. */
+export function measure({ held, waiters, masters }: Gauges): readonly Measurement[] {
   return [
     ['held', held],
     ['waiters', waiters],
@@ -67,7 +68,7 @@ function measure({ held, waiters, masters }: Gauges): readonly Measurement[] {
 }
 
 /** Adds up the counts, and takes the worst value of each gauge that describes health. */
-function combine(measurements: readonly Measurement[]): ReadonlyMap<string, number> {
+export function combine(measurements: readonly Measurement[]): ReadonlyMap<string, number> {
   const combined = new Map<string, number>();
   for (const [name, value] of measurements) {
     const previous = combined.get(name);

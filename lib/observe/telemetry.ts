@@ -1,5 +1,5 @@
 /**
- * The points at which `lib/opentelemetry.ts` attaches to the library. Until it does, each of them only forwards, and the
+ * The points at which `lib/otel` attaches to the library. Until it does, each of them only forwards, and the
  * main entry point never loads `@opentelemetry/api`.
  *
  * The diagnostics channels cannot serve this purpose, because a subscriber has no way to run a callback under a span.
@@ -27,8 +27,7 @@ export interface Telemetry {
   runHolding<T>(lease: object, work: () => T): T;
   /** @param error LOCK_LOST or CLOSED, or null if the holder has ended the lease */
   endHold(lease: object, outcome: Promise<{ readonly kind: string }>, error: Error | null): void;
-  /** @param lockName the name of the `RedisLock`, or null if it has none */
-  record(event: LockEvent, lockName: string | null): void;
+  record(event: LockEvent): void;
 }
 
 interface Instrumentation {

@@ -4,7 +4,7 @@ import { toContext } from '../contract/Context';
 import type { ITracer } from '../contract/component';
 import type { EventSink, LockEvent } from './LockEvent';
 
-const PACKAGE = 'pip-services4-redlock-node';
+export const PACKAGE = 'pip-services4-redlock-node';
 
 /** The context object that subscribers of a tracing channel receive. */
 interface TracedCall {

@@ -1,0 +1,89 @@
+/** Publishes the metrics of all locks of the process. They have the names that the `counters` option receives. */
+import {
+  type BatchObservableResult,
+  type Counter,
+  type Histogram,
+  type Meter,
+  type MeterProvider,
+  metrics,
+  type ObservableGauge,
+} from '@opentelemetry/api';
+import { combine, measure, type Measurement } from '../observe/gauges';
+import type { LockEvent } from '../observe/LockEvent';
+import { ALERT_EVENTS, durationsOf, metricName } from '../observe/metrics';
+import { instrumentation } from '../observe/telemetry';
+import { PACKAGE } from '../observe/tracing';
+
+/** In seconds, from a round trip on a local network to a job. The SDK's default boundaries are meant for milliseconds. */
+const BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300];
+
+const GAUGES = {
+  held: { description: 'Locks that this process holds' },
+  waiters: { description: 'Calls that are waiting for a lock' },
+  votes: { description: 'Masters that can vote' },
+  ready: { description: 'Whether a master can vote' },
+  round_trip: { description: 'The median of the last 100 round trips to a master', unit: 's' },
+};
+
+export class Meters {
+  #instruments = new Instruments(metrics.getMeterProvider());
+
+  record(event: LockEvent): void {
+    // Unlike a tracer, a meter that was obtained before the SDK started would discard everything for good.
+    const provider = metrics.getMeterProvider();
+    if (provider !== this.#instruments.provider) this.#instruments = new Instruments(provider);
+    if (event.kind === 'gauges' || event.kind === 'warning') return;
+    this.#instruments.counter(event.kind).add(1);
+    for (const [name, ms] of durationsOf(event)) this.#instruments.histogram(name).record(ms / 1000);
+  }
+}
+
+/** The instruments of one provider. */
+class Instruments {
+  readonly #meter: Meter;
+  readonly #counters = new Map<LockEvent['kind'], Counter>();
+  readonly #histograms = new Map<string, Histogram>();
+  readonly #gauges = new Map<string, ObservableGauge>();
+
+  constructor(readonly provider: MeterProvider) {
+    this.#meter = provider.getMeter(PACKAGE);
+    for (const kind of ALERT_EVENTS) this.counter(kind).add(0);
+    for (const [name, options] of Object.entries(GAUGES)) {
+      this.#gauges.set(name, this.#meter.createObservableGauge(metricName(name), options));
+    }
+    this.#meter.addBatchObservableCallback((result) => this.#observe(result), [...this.#gauges.values()]);
+  }
+
+  counter(kind: LockEvent['kind']): Counter {
+    const counter = this.#counters.get(kind) ?? this.#meter.createCounter(metricName(kind));
+    this.#counters.set(kind, counter);
+    return counter;
+  }
+
+  histogram(name: string): Histogram {
+    const histogram =
+      this.#histograms.get(name) ??
+      this.#meter.createHistogram(name, { unit: 's', advice: { explicitBucketBoundaries: BUCKETS } });
+    this.#histograms.set(name, histogram);
+    return histogram;
+  }
+
+  /** Locks without a name, or with the same one, share a series. It has their sum, or the worst value of their health. */
+  #observe(result: BatchObservableResult): void {
+    const byName = new Map<string | null, readonly Measurement[]>();
+    for (const { name, read } of instrumentation.openLocks) {
+      byName.set(name, [...(byName.get(name) ?? []), ...measure(read())]);
+    }
+    for (const [lockName, measurements] of byName) {
+      for (const [path, value] of combine(measurements)) {
+        const [name = path, ...master] = path.split('.');
+        const attributes = {
+          ...(lockName !== null && { 'redlock.name': lockName }),
+          ...(master.length > 0 && { 'redlock.master': master.join('.') }),
+        };
+        const gauge = this.#gauges.get(name);
+        if (gauge !== undefined) result.observe(gauge, name === 'round_trip' ? value / 1000 : value, attributes);
+      }
+    }
+  }
+}
