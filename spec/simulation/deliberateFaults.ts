@@ -16,6 +16,7 @@ import type { ClusterSettings } from './cluster/Cluster';
 import { ClusterNode } from './cluster/ClusterNode';
 import { acquire, later, methodOf, replace } from './faultTools';
 import { patchLua } from './patchLua';
+import { RECIPE_FAULTS } from './recipeFaults';
 import { PLAIN, type Application } from './schedule/Application';
 import type { Schedule, Step } from './schedule/Schedule';
 import { VECTOR_FAULTS } from './vectorFaults';
@@ -37,6 +38,8 @@ export interface DeliberateFault {
   readonly cluster?: ClusterSettings;
   /** The application of each client, if they differ. */
   readonly applications?: readonly Application[];
+  /** Further settings of the schedule. */
+  readonly settings?: Pick<Schedule, 'outageTimeoutMs' | 'hasAppendOnlyFiles' | 'sparesUsedAgoMs'>;
   /** `options.restart_guard` */
   readonly restartGuardMs?: number;
   /** The rate of the masters' clocks; 1 is exact. */
@@ -50,7 +53,7 @@ export interface DeliberateFault {
 /** Builds the schedule of a fault. The seed determines latencies, clock rates, delays and tokens. */
 export function scheduleFor(fault: DeliberateFault, seed: number): Schedule {
   const { steps, masters = 2, applications, cluster, hasQueues = false, lacksReplicas = false } = fault;
-  const optional = { ...(applications && { applications }), ...(cluster && { cluster }) };
+  const optional = { ...(applications && { applications }), ...(cluster && { cluster }), ...fault.settings };
   return { seed, masters, clients: masters, latencyMs: 0.2, steps, hasQueues, lacksReplicas, ...optional };
 }
 
@@ -105,7 +108,7 @@ export const DELIBERATE_FAULTS: readonly DeliberateFault[] = [
     rewrite: patchLua(
       'extend.lua',
       "include('findLock')",
-      "for _, key in ipairs(KEYS) do redis.call('set', key, token, 'PX', ttlMs, 'NX') end include('findLock')",
+      "for _, key in ipairs(KEYS) do redis.call('set', key, token, 'PX', ARGV[2], 'NX') end include('findLock')",
     ),
   },
   {
@@ -220,6 +223,17 @@ export const DELIBERATE_FAULTS: readonly DeliberateFault[] = [
     },
   },
   {
+    name: 'a renewal that finds no quorum repairs no master',
+    leadsTo: ['false loss'],
+    masters: 3,
+    steps: [
+      { afterMs: 0, kind: 'foreign-lock', master: 2, key: 'a', ms: 300 },
+      acquire(0, { ttlMs: 6000, isRenewed: true }),
+      { afterMs: 100, kind: 'cut', client: 0, master: 0, ms: 9000 },
+    ],
+    inject: () => replace(Rounds.prototype, 'repairWithoutQuorum', () => false),
+  },
+  {
     name: 'each master chooses the permit that it grants',
     leadsTo: ['two holders', 'no quorum'],
     masters: 3,
@@ -330,4 +344,5 @@ export const DELIBERATE_FAULTS: readonly DeliberateFault[] = [
     },
   },
   ...VECTOR_FAULTS,
+  ...RECIPE_FAULTS,
 ];

@@ -1,5 +1,5 @@
 import { RESERVED_PREFIX } from '../../../lib/protocol/constants';
-import type { Client } from '../Client';
+import { type Client, NODE_TIMEOUT_MS } from '../Client';
 import type { Environment } from '../environment/Environment';
 import type { Network } from '../network/Network';
 import { tokensAt } from '../server/MasterSet';
@@ -54,6 +54,7 @@ export class Availability {
     const { server } = voter;
     const link = this.network.link(process, server);
     if (process.isStalled || !server.isRunning || link.isCut('request') || link.isCut('reply')) return false;
+    if (server.slowness.exceeds(NODE_TIMEOUT_MS / 2)) return false;
     // A process that is still connected to the master's previous server has not learned yet that the name has moved.
     return !masters.otherServersOf(voter).some((other) => this.network.isConnected(process, other));
   }

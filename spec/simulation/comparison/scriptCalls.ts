@@ -74,6 +74,8 @@ const UNIQUE_MS = -1_000_000;
 const guardKey = fc.constant([GUARD_KEY]);
 const noKeys = fc.constant([]);
 const flag = fc.constantFrom('', '1');
+/** Far from every TTL in a sequence, so that no reply depends on how fast the test runs. */
+const maxReplacedMs = fc.constantFrom('', '1000', '100000000');
 const queueEntry = fc.record({
   waiterId: waiter,
   startedMs: values.oneOf([0, 1_000_000, 2_000_000]).map((ms) => -ms),
@@ -110,7 +112,7 @@ export const scriptCalls: readonly { readonly weight: number; readonly arbitrary
   acquireCall(3, 'acquire multi', values.severalKeys, values.exclusiveToken),
   acquireCall(4, 'acquire permit', values.permitKeys, values.permitToken),
   acquireCall(8, 'acquire reader', values.singleKey, values.readerToken),
-  scriptCall(4, 'extend', keys, flat(token, ttlMs, flag, flag, previousTokens, proof)),
+  scriptCall(4, 'extend', keys, flat(token, ttlMs, flag, flag, maxReplacedMs, previousTokens, proof)),
   scriptCall(4, 'release', keys, flat(token, queueAction, previousTokens, proof)),
   scriptCall(2, 'leave queues', keys, fc.tuple(waiter)),
   scriptCall(2, 'delete orphan', keys, fc.tuple(token, proof)),

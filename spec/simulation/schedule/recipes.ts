@@ -5,6 +5,7 @@ import type { Schedule } from './Schedule';
 import {
   client,
   CLIENTS,
+  lateReplies,
   linkFaults,
   master,
   masterFaults,
@@ -123,6 +124,7 @@ export const recipes: fc.Arbitrary<Schedule> = fc.oneof(
   { weight: 1, arbitrary: schedulesWith([], ANY_MASTERS) },
   { weight: 6, arbitrary: schedulesWith(clientFaults, ANY_MASTERS) },
   { weight: 10, arbitrary: schedulesWith([...clientFaults, ...serverFaults], ANY_MASTERS) },
+  { weight: 2, arbitrary: schedulesWith(lateReplies, ANY_MASTERS) },
   { weight: 2, arbitrary: schedulesWith([...disturbances, { weight: 5, arbitrary: move }], THREE_MASTERS) },
   { weight: 2, arbitrary: schedulesWith([...linkFaults, { weight: 3, arbitrary: failover }], THREE_MASTERS) },
   { weight: 1, arbitrary: schedulesWith([{ weight: 2, arbitrary: membershipChange }], THREE_MASTERS) },

@@ -128,6 +128,17 @@ export const renewalStress = [
   { weight: 1, arbitrary: step('reset', { client, master }) },
 ];
 
+/**
+ * Replies that come late again and again, as on a link that loses packets. The library then keeps its connection, and
+ * scripts run after their votes have been given up.
+ */
+export const lateReplies = [
+  { weight: 6, arbitrary: step('slow', { master, delayMs: fc.constantFrom(220, 400, 700, 1800), ms: longMs }) },
+  { weight: 5, arbitrary: step('cut-requests', { client, master, ms: fc.constantFrom(250, 250, 600, 1500) }) },
+  { weight: 5, arbitrary: step('cut-replies', { client, master, ms: fc.constantFrom(250, 250, 600, 1500) }) },
+  { weight: 1, arbitrary: step('restart', { master, ms: shortMs, data: fc.constantFrom('kept', 'lost') }) },
+];
+
 /** Commands from other software, and jumps of a master's clock. */
 export const foreignCommands = [
   { weight: 1, arbitrary: step('foreign-lock', { master, key, ms: shortMs }) },

@@ -16,6 +16,11 @@ export class Slowness {
     this.#untilMs = 0;
   }
 
+  /** Whether a request that is sent now is delayed by more than this, if only behind earlier requests. */
+  exceeds(ms: number): boolean {
+    return this.#delayMs > ms && this.#untilMs + this.#delayMs > this.environment.nowMs;
+  }
+
   /** The extra delay for a request that is sent now. */
   get delayMs(): number {
     return this.#untilMs > this.environment.nowMs ? this.#delayMs : 0;

@@ -1,0 +1,125 @@
+/** The deliberate faults for `oncePer`, `campaign` and `singleFlight`. See `deliberateFaults.ts`. */
+import { type Lease, RedisLock } from '../../lib';
+import { Locker } from '../../lib/api/Locker';
+import { FlightGroup, type Outcome } from '../../lib/recipes/FlightGroup';
+import { RunMarker } from '../../lib/recipes/RunMarker';
+import type { DeliberateFault } from './deliberateFaults';
+import { campaign, cutOff, flight, later, methodOf, oncePer, replace } from './faultTools';
+
+export const RECIPE_FAULTS: readonly DeliberateFault[] = [
+  {
+    name: 'a job leaves no run marker',
+    leadsTo: ['repeated job'],
+    steps: [oncePer(0), later(1000, oncePer(1))],
+    inject: () => replace(RunMarker.prototype, 'recordStart', () => {}),
+  },
+  {
+    name: 'the wait for the masters is subtracted from a run marker',
+    leadsTo: ['repeated job'],
+    steps: [...cutOff(0, 6000), oncePer(0), later(14_000, oncePer(1))],
+    inject: () =>
+      replace(RunMarker.prototype as unknown as { remainingMs(): number }, 'remainingMs', function (this: RunMarker) {
+        return this.remainingWaitMs();
+      }),
+  },
+  {
+    name: 'a job with retry does not record its success',
+    leadsTo: ['repeated job'],
+    steps: [oncePer(0, { isRetried: true }), later(10, oncePer(1, { isRetried: true }))],
+    inject: () => replace(RunMarker.prototype, 'recordSuccess', () => Promise.resolve(true)),
+  },
+  {
+    name: 'a job with retry that has failed leaves its run marker behind',
+    leadsTo: ['skipped job'],
+    steps: [oncePer(0, { isRetried: true, isFailing: true }), later(10, oncePer(1, { isRetried: true }))],
+    inject: () => replace(RunMarker.prototype, 'release', () => Promise.resolve()),
+  },
+  {
+    name: 'a job with retry does not try again after an outage',
+    leadsTo: ['skipped job'],
+    steps: [...cutOff(0, 2000), later(600, oncePer(0, { isRetried: true })), later(12_000, oncePer(1))],
+    settings: { outageTimeoutMs: 0 },
+    inject: hangAfterFailedAttempt,
+  },
+  {
+    name: 'a leader is not told that its lock has expired',
+    leadsTo: ['two leaders'],
+    steps: [campaign(0), later(100, campaign(1)), ...cutOff(0, 5000)],
+    inject: () => {
+      const withLock = methodOf(Locker.prototype, 'withLock') as WithLock;
+      const everlasting = { signal: new AbortController().signal, remaining: () => 3_600_000, error: null };
+      return replaceWithLock(function (work, options) {
+        return withLock.call(this, () => work(everlasting as unknown as Lease), options);
+      });
+    },
+  },
+  {
+    name: 'a campaign does not try again after an outage',
+    leadsTo: ['no leader'],
+    steps: [campaign(0), later(100, campaign(1)), ...cutOff(0, 5000), ...cutOff(1, 5000)],
+    settings: { outageTimeoutMs: 0 },
+    inject: hangAfterFailedAttempt,
+  },
+  {
+    name: 'a computation takes only a read lock',
+    leadsTo: ['two computations'],
+    steps: [flight(0), later(10, flight(1))],
+    inject: () => {
+      const readWriteLock = methodOf(RedisLock.prototype, 'readWriteLock');
+      return replace(RedisLock.prototype, 'readWriteLock', function (this: RedisLock, ...args) {
+        const { read } = readWriteLock.apply(this, args);
+        return { read, write: read };
+      } as typeof readWriteLock);
+    },
+  },
+  {
+    name: 'no follower takes over from a computation that has lost its lock',
+    leadsTo: ['stuck flight'],
+    steps: [flight(0, { maxHoldMs: 1500, workMs: 20_000 }), later(10, flight(0, { maxHoldMs: 1500 }))],
+    inject: () => replace(FlightGroup.prototype, 'promoteNext', () => {}),
+  },
+  {
+    name: 'a follower ignores its timeout',
+    leadsTo: ['late call'],
+    steps: [flight(0, { workMs: 20_000 }), later(10, flight(0, { timeoutMs: 300 }))],
+    inject: () => {
+      const follow = methodOf(FlightGroup.prototype, 'follow');
+      return replace(FlightGroup.prototype, 'follow', function (this: FlightGroup, _, signal) {
+        return follow.call(this, 3_600_000, signal);
+      });
+    },
+  },
+  {
+    name: 'the followers do not get the value of their leader',
+    leadsTo: ['wrong value'],
+    steps: [flight(0), later(10, flight(0))],
+    inject: () => tellFollowers({ kind: 'value', value: undefined }),
+  },
+  {
+    name: 'the followers get an error without a code',
+    leadsTo: ['undocumented error'],
+    steps: [flight(0), later(10, flight(0))],
+    inject: () => tellFollowers({ kind: 'failed', error: new Error('the leader has finished') }),
+  },
+];
+
+type WithLock = (this: Locker, work: (lease: Lease) => unknown, options: unknown) => Promise<unknown>;
+
+/** `oncePer` and `campaign` are plain functions, which cannot be replaced. Both make each attempt with `withLock`. */
+function replaceWithLock(replacement: WithLock): () => void {
+  return replace(Locker.prototype as { withLock: unknown }, 'withLock', replacement);
+}
+
+function hangAfterFailedAttempt(): () => void {
+  const withLock = methodOf(Locker.prototype, 'withLock') as WithLock;
+  return replaceWithLock(function (work, options) {
+    return withLock.call(this, work, options).catch(() => new Promise(() => {}));
+  });
+}
+
+function tellFollowers(outcome: Outcome): () => void {
+  const finish = methodOf(FlightGroup.prototype, 'finish');
+  return replace(FlightGroup.prototype, 'finish', function (this: FlightGroup) {
+    finish.call(this, outcome);
+  });
+}
