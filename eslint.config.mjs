@@ -4,6 +4,7 @@ import tseslint from 'typescript-eslint';
 /** The layers of `lib/`, from top to bottom. Each may import only from itself and from later ones, types included. */
 const LAYERS = [
   'cli',
+  'otel',
   'compat',
   'recipes',
   'api',
@@ -25,11 +26,14 @@ const LAYERS = [
 const LEAVES = ['protocol/constants', 'protocol/scripts.generated'];
 
 /** Dependencies that only one part of `lib/` may import, so that an upgrade of one of them affects only that part. */
-const PACKAGE_OWNERS = { redlock: 'lib/quorum/RedlockEngine.ts', ioredis: 'lib/master/' };
+const PACKAGE_OWNERS = {
+  redlock: 'lib/quorum/RedlockEngine.ts',
+  ioredis: 'lib/master/',
+  '@opentelemetry/api': 'lib/otel/',
+};
 
-const DEPENDENCIES = Object.keys(
-  JSON.parse(readFileSync(new URL('package.json', import.meta.url), 'utf8')).dependencies,
-);
+const MANIFEST = JSON.parse(readFileSync(new URL('package.json', import.meta.url), 'utf8'));
+const DEPENDENCIES = Object.keys({ ...MANIFEST.dependencies, ...MANIFEST.peerDependencies });
 
 /** The simulation replaces the global clocks and timers, and could not replace the ones that these modules export. */
 const TIMER_MODULES = ['node:perf_hooks', 'node:timers', 'node:timers/promises'].map((name) => ({
@@ -103,7 +107,7 @@ export default tseslint.config(
   },
   {
     files: ['lib/**/*.ts'],
-    ignores: ['lib/index.ts', 'lib/redlock.ts', ...LAYERS.map((layer) => `lib/${layer}/**`)],
+    ignores: ['lib/index.ts', 'lib/redlock.ts', 'lib/opentelemetry.ts', ...LAYERS.map((layer) => `lib/${layer}/**`)],
     rules: {
       'no-restricted-syntax': [
         'error',
