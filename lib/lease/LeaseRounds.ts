@@ -2,9 +2,9 @@
 import type { ContextLike } from '../contract/Context';
 import type { Observer } from '../observe/Observer';
 import type { MasterSet } from '../quorum/MasterSet';
-import { lockNoQuorumError, toMasterReport, explainNoQuorum } from '../quorum/noQuorum';
+import { hasHealthyQuorum, lockNoQuorumError, toMasterReport, explainNoQuorum } from '../quorum/noQuorum';
 import type { Grant, QuorumLock, ExtendResult, ReleaseResult } from '../quorum/QuorumLock';
-import { type RoundLimiter, withRoundCapacity } from '../quorum/RoundLimiter';
+import { type RoundLimiter, withRoundCapacity, withSpareCapacity } from '../quorum/RoundLimiter';
 import { hasLateVote, type MasterVote } from '../quorum/Votes';
 import { ExpiryTimer, type ExpiryPoller } from '../time/ExpiryTimer';
 import { Stopwatch, systemClock } from '../time/Stopwatch';
@@ -39,7 +39,11 @@ export interface LeaseSession {
   readonly observer: Observer;
   readonly localQueues: { readonly expiryPoller: ExpiryPoller };
   readonly roundLimiter: RoundLimiter;
-  readonly renewer: { has(lease: object): boolean; reschedule(lease: object): void };
+  readonly renewer: {
+    has(lease: object): boolean;
+    isBehindWith(lease: object): boolean;
+    reschedule(lease: object): void;
+  };
   /**
    * When each cause of a failed extension last occurred. An outage affects all leases, and should be logged only once.
    */
@@ -209,7 +213,10 @@ export class LeaseRounds {
       why: this.#extendFailure.why,
       forMs: this.#extendFailure.since.elapsedMs(),
     };
-    return describeExpiry({ ...expiry, failure, renewal: this.#renewalState(lease) });
+    const { renewer, masterSet } = this.session;
+    // Renewals also pile up behind masters that hang, and those are then the cause to report.
+    const isOverloaded = renewer.isBehindWith(lease) && hasHealthyQuorum(masterSet);
+    return describeExpiry({ ...expiry, failure, renewal: isOverloaded ? 'overloaded' : this.#renewalState(lease) });
   }
 
   #renewalState(lease: LeaseInfo): Expiry['renewal'] {
@@ -237,9 +244,12 @@ export class LeaseRounds {
     }
   }
 
-  /** Releases the lock on any masters that still have it, without waiting for the result. */
+  /**
+   * Releases the lock on any masters that still have it, without waiting for the result. It has a low priority, or
+   * thousands of lost leases would delay the renewals of the others until those are lost too.
+   */
   #releaseLeftovers(quorumLock: QuorumLock): void {
-    void withRoundCapacity(this.session.roundLimiter, () => this.session.masterSet.rounds.release(quorumLock));
+    void withSpareCapacity(this.session.roundLimiter, () => this.session.masterSet.rounds.release(quorumLock));
   }
 
   #unregister(lease: LeaseInfo): void {

@@ -1,4 +1,7 @@
-/** Renews the `autoRenew` leases of a session every third of their TTL, which leaves two thirds for retries if one fails. */
+/**
+ * Renews the `autoRenew` leases of a session every third of their TTL, which leaves two thirds for retries if one fails.
+ * A process with more leases than it can renew gives up those that would expire during their round, and keeps the rest.
+ */
 import { MAX_CONCURRENT_ROUNDS } from '../quorum/RoundLimiter';
 import { SharedTimer } from '../time/Timer';
 import type { Lease } from './Lease';
@@ -14,6 +17,14 @@ interface Renewal {
   readonly ttlMs: number;
   /** When the next renewal is due, on the monotonic clock. Infinity while none is scheduled. */
   dueMs: number;
+  /** Whether the latest renewal had to compete with a long backlog. */
+  wasCrowded: boolean;
+}
+
+interface DueRenewal {
+  readonly renewal: Renewal;
+  readonly expiresAtMs: number;
+  readonly wasValid: boolean;
 }
 
 /** Renewals stop when less than this is left of `maxHold`. */
@@ -30,11 +41,21 @@ const CAPACITY_FRACTION = 0.75;
  */
 const BATCH_WINDOW_MS = 25;
 
+/** A shorter backlog is gone after a round or two, so every renewal in it gets its chance. */
+const MIN_CROWDED_BACKLOG = MAX_CONCURRENT_ROUNDS;
+
+/** The estimate of a renewal's duration rises at once, and falls by this factor with each faster renewal. */
+const DURATION_DECAY = 0.999;
+
 export class Renewer {
   readonly #batchesByDueMs = new Map<number, Map<Renewable, Renewal>>();
   readonly #renewals = new WeakMap<Renewable, Renewal>();
   /** The renewals that are due but not yet started, sorted so that the lease that expires first is at the end. */
-  readonly #backlog: { readonly renewal: Renewal; readonly expiresAtMs: number }[] = [];
+  readonly #backlog: DueRenewal[] = [];
+  /** The renewals of a crowded backlog that would probably end too late. They start only when no other one is waiting. */
+  readonly #doubtful: Renewal[] = [];
+  /** How long a renewal has taken lately, including the time for which its replies waited for this process. */
+  #durationMs = 0;
   #inFlight = 0;
   readonly #timer = new SharedTimer((nowMs) => this.#onTimer(nowMs));
   #isClosed = false;
@@ -46,7 +67,7 @@ export class Renewer {
   add(lease: Renewable, ttlMs: number): void {
     // If renewals fail until the lease expires, its holder must be told even though it never looks at the lease.
     lease.watchExpiry();
-    const renewal = { lease, ttlMs, dueMs: Infinity };
+    const renewal = { lease, ttlMs, dueMs: Infinity, wasCrowded: false };
     this.#renewals.set(lease, renewal);
     this.#schedule(renewal, renewalDelayMs(renewal));
   }
@@ -54,6 +75,12 @@ export class Renewer {
   /** Whether this lease is renewed automatically. */
   has(lease: Renewable): boolean {
     return this.#renewals.has(lease);
+  }
+
+  /** Whether this lease's renewal is, or last was, one of more than the process could send in good time. */
+  isBehindWith(lease: Renewable): boolean {
+    const renewal = this.#renewals.get(lease);
+    return renewal !== undefined && (renewal.wasCrowded || this.#backlog.length >= MIN_CROWDED_BACKLOG);
   }
 
   /** Brings the next renewal forward after `extend` has shortened a lease, which might otherwise expire before it. */
@@ -80,6 +107,7 @@ export class Renewer {
     this.#timer.stop();
     this.#batchesByDueMs.clear();
     this.#backlog.length = 0;
+    this.#doubtful.length = 0;
   }
 
   /** Schedules the next renewal, unless an earlier one is scheduled already. */
@@ -105,24 +133,53 @@ export class Renewer {
       }
       this.#batchesByDueMs.delete(dueMs);
       for (const renewal of batch.values()) {
-        this.#backlog.push({ renewal, expiresAtMs: clockMs + renewal.lease.remaining() });
+        const remainingMs = renewal.lease.remaining();
+        this.#backlog.push({ renewal, expiresAtMs: clockMs + remainingMs, wasValid: remainingMs > 0 });
       }
     }
     this.#backlog.sort((left, right) => right.expiresAtMs - left.expiresAtMs);
+    // Under a lasting overload the doubtful renewals never start, and would keep their lost leases in memory.
+    const firstValid = this.#doubtful.findIndex(({ lease }) => lease.isValid());
+    this.#doubtful.splice(0, firstValid < 0 ? Infinity : firstValid);
     this.#startBacklog();
     this.#timer.start(nextMs);
   }
 
   #startBacklog(): void {
     while (this.#inFlight < CAPACITY_FRACTION * this.roundCapacity()) {
-      const renewal = this.#backlog.pop()?.renewal;
+      const renewal = this.#takeFromBacklog() ?? this.#takeDoubtful();
       if (renewal === undefined) return;
+      const startedMs = performance.now();
       this.#inFlight += 1;
       void this.#renew(renewal).finally(() => {
+        this.#durationMs = Math.max(performance.now() - startedMs, DURATION_DECAY * this.#durationMs);
         this.#inFlight -= 1;
         this.#startBacklog();
       });
     }
+  }
+
+  /**
+   * Takes the lease that expires first, among those that can still be renewed in time. An overloaded process that always
+   * took the very first would spend all its time on leases that expire during their round, and would lose every one.
+   */
+  #takeFromBacklog(): Renewal | undefined {
+    const isCrowded = this.#backlog.length >= MIN_CROWDED_BACKLOG;
+    for (let next = this.#backlog.pop(); next !== undefined; next = this.#backlog.pop()) {
+      const { renewal } = next;
+      const remainingMs = renewal.lease.remaining();
+      // A lease that had expired before it entered the backlog was lost to a stall, and not to the backlog.
+      renewal.wasCrowded = isCrowded && next.wasValid;
+      if (!isCrowded || remainingMs > Math.min(2 * this.#durationMs, renewal.ttlMs / 3)) return renewal;
+      // An expired lease is left to its expiry timer, which paces the reports.
+      if (remainingMs > 0) this.#doubtful.push(renewal);
+    }
+    return undefined;
+  }
+
+  #takeDoubtful(): Renewal | undefined {
+    while (this.#doubtful.at(-1)?.lease.isValid() === false) this.#doubtful.pop();
+    return this.#doubtful.pop();
   }
 
   async #renew(renewal: Renewal): Promise<void> {

@@ -15,7 +15,7 @@ export interface Expiry {
   readonly maxHoldMs: number | null;
   /** Why and for how long extensions have been failing, or null if the last one succeeded. */
   readonly failure: { readonly why: string; readonly forMs: number } | null;
-  readonly renewal: 'off' | 'scheduled' | 'in-flight' | 'stopped-by-close';
+  readonly renewal: 'off' | 'scheduled' | 'in-flight' | 'overloaded' | 'stopped-by-close';
 }
 
 /** A timer that fires later than this shows that the process was not running. */
@@ -25,10 +25,16 @@ export function describeExpiry({ ttlMs, noticedLateMs, maxHoldMs, failure, renew
   if (maxHoldMs !== null) {
     return `it reached its maxHold of ${maxHoldMs} ms. Raise maxHold if the work needs more time`;
   }
+  const expired = `its TTL of ${ttlMs} ms expired`;
+  if (renewal === 'overloaded') {
+    return (
+      `${expired} because this process is overloaded: the masters are healthy, but it holds more locks than it can ` +
+      'renew in time. Hold fewer locks, use a longer TTL, or give the process more CPU time'
+    );
+  }
   if (failure !== null) {
     return `its TTL expired after renewals had failed for ${(failure.forMs / 1000).toFixed(1)} s: ${failure.why}`;
   }
-  const expired = `its TTL of ${ttlMs} ms expired`;
   if (renewal === 'off') return `${expired} and it was not renewed. Use autoRenew, extend() or a longer TTL`;
   if (renewal === 'stopped-by-close') return `${expired} because close() stopped its renewals`;
   if (renewal === 'in-flight' && noticedLateMs <= MAX_TIMER_DELAY_MS) {

@@ -5,6 +5,7 @@ import { type ContextLike, traceIdOf } from '../contract/Context';
 import { ErrorCode } from '../contract/ErrorCode';
 import { quoteKeys } from '../contract/errors';
 import { type MasterErrorKind, type MasterError, isPermanent } from '../master/errors';
+import type { Master } from '../master/Master';
 import { type MasterVote, GONE } from './Votes';
 
 /** Describes a master that had not replied yet when the other masters decided the round. */
@@ -12,11 +13,15 @@ export const NOT_WAITED_FOR = 'not waited for';
 
 const RETRY_LATER = 'The masters rejoin automatically, so try again later';
 
+const OVERLOADED =
+  'The masters are healthy, but this process is overloaded. Make fewer lock calls at the same time, allow them a ' +
+  'longer timeout, or give the process more CPU time';
+
 /** What to do about the main cause of a NO_QUORUM, for the kinds whose own message does not say. */
 const NEXT_STEPS: Readonly<Partial<Record<MasterErrorKind, string>>> = {
   unreachable: 'Check that the masters are running and that this host can reach them',
   timeout: 'Check the load on the masters and the network, or raise options.node_timeout',
-  late: 'Check the latency of the masters and for a blocked event loop, or use a longer TTL',
+  late: 'Check whether this process is overloaded, its event loop is blocked or the masters are slow, or use a longer TTL',
   'not-asked': 'Make fewer lock calls at the same time, or allow them a longer timeout',
   'cluster-down': 'Try again when the cluster has finished its failover or slot migration',
   unadmitted: RETRY_LATER,
@@ -36,6 +41,7 @@ export interface MasterReport {
 /** What messages need to know about the set of masters. */
 export interface VotingSet {
   readonly quorum: number;
+  readonly masters: readonly Pick<Master, 'state' | 'lastRejection'>[];
   /** The name of a master in messages. */
   labelOf(address: string): string;
 }
@@ -54,13 +60,25 @@ export function noQuorumError(
 ): ConnectionException {
   const details = masters.map(({ address, description }) => detailOf(address, description)).join('; ');
   const cause = causeOf(masters);
-  const nextStep = cause === null ? undefined : NEXT_STEPS[cause.kind];
+  const nextStep = cause === null ? undefined : nextStepFor(cause, voters);
   const message = `${what}: ${explainNoQuorum(voters, masters)}${nextStep === undefined ? '' : `. ${nextStep}`}`;
   const exception = new ConnectionException(traceIdOf(context), ErrorCode.NO_QUORUM, message);
   exception.withDetails('masters', details);
   // Pip.Services keeps only the text of a cause. Callers want its kind and its master.
   if (cause !== null) Object.assign(exception, { cause });
   return exception;
+}
+
+/** Whether a quorum of the masters is connected and admitted, and accepted the latest request. */
+export function hasHealthyQuorum({ masters, quorum }: VotingSet): boolean {
+  return (
+    masters.filter(({ state, lastRejection }) => state.kind === 'ready' && lastRejection === null).length >= quorum
+  );
+}
+
+function nextStepFor({ kind }: MasterError, voters: VotingSet): string | undefined {
+  // Requests also pile up behind masters that hang, which is not the fault of this process.
+  return kind === 'not-asked' && hasHealthyQuorum(voters) ? OVERLOADED : NEXT_STEPS[kind];
 }
 
 /** Says how many masters could vote, and what each of them replied. */

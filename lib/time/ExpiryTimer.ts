@@ -6,7 +6,8 @@
  * and get a precise timer only for their last second. This also saves restarting a timer at each renewal.
  */
 
-import { SharedTimer, Timer } from './Timer';
+import { areTimersReal } from './fakeTimers';
+import { afterPendingIo, SharedTimer, Timer } from './Timer';
 
 /** A lease gets a timer of its own when it has this much time left. */
 const PRECISE_WITHIN_MS = 1000;
@@ -14,10 +15,19 @@ const PRECISE_WITHIN_MS = 1000;
 /** At most half of {@link PRECISE_WITHIN_MS}, so that a lease cannot expire between two polls, even if one is late. */
 const POLL_INTERVAL_MS = 500;
 
-/** Polls the expiry timers of one session that are not yet close to expiry. */
+/**
+ * Reporting a loss costs more than a renewal. If thousands were reported in one turn of the event loop, the other leases
+ * would expire meanwhile. A lease whose report is waiting already knows that it has expired, because it reads the clock.
+ */
+const MAX_REPORTS_PER_TURN = 32;
+
+/** Polls the expiry timers of one session that are not yet close to expiry, and paces the reports of those that are due. */
 export class ExpiryPoller {
   readonly #polled = new Set<ExpiryTimer>();
   readonly #timer = new SharedTimer(() => this.#poll());
+  readonly #waitingReports: (() => void)[] = [];
+  /** The number of reports since the last pause. At the limit, the next turn has been scheduled. */
+  #reportCount = 0;
 
   add(timer: ExpiryTimer): void {
     this.#polled.add(timer);
@@ -27,6 +37,25 @@ export class ExpiryPoller {
   remove(timer: ExpiryTimer): void {
     this.#polled.delete(timer);
     if (this.#polled.size === 0) this.#timer.stop();
+  }
+
+  /** Calls back at once, or in a later turn of the event loop if many leases have just expired. */
+  report(callback: () => void): void {
+    // A test may remove its fake timers before they start the next turn, and all later reports would wait for it.
+    if (!areTimersReal()) return callback();
+    if (this.#reportCount === MAX_REPORTS_PER_TURN) return void this.#waitingReports.push(callback);
+    this.#reportCount += 1;
+    if (this.#reportCount === MAX_REPORTS_PER_TURN) afterPendingIo(() => this.#startTurn());
+    callback();
+  }
+
+  #startTurn(): void {
+    this.#reportCount = 0;
+    while (this.#reportCount < MAX_REPORTS_PER_TURN) {
+      const callback = this.#waitingReports.pop();
+      if (callback === undefined) return;
+      this.report(callback);
+    }
   }
 
   #poll(): void {
@@ -40,10 +69,12 @@ export class ExpiryPoller {
 /** Calls back when one lease expires. It does not keep the process alive. */
 export class ExpiryTimer {
   #preciseTimer: Timer | null = null;
+  #isReportWaiting = false;
 
   /**
    * @param remaining returns the lease's remaining time, in ms
-   * @param onExpired is called when no time remains: to the millisecond, or within a second after a clock jump
+   * @param onExpired is called when no time remains: to the millisecond, within a second after a clock jump, or
+   *   some turns of the event loop later if many leases expire at once
    */
   constructor(
     private readonly poller: ExpiryPoller,
@@ -68,12 +99,18 @@ export class ExpiryTimer {
     this.poller.remove(this);
     this.#preciseTimer?.clear();
     this.#preciseTimer = null;
+    this.#isReportWaiting = false;
   }
 
   /** Calls back if the lease has expired, and restarts the timer otherwise. */
   check(): void {
     if (this.remaining() > 0) return this.start();
     this.stop();
-    this.onExpired();
+    this.#isReportWaiting = true;
+    this.poller.report(() => {
+      if (!this.#isReportWaiting) return;
+      this.#isReportWaiting = false;
+      this.onExpired();
+    });
   }
 }

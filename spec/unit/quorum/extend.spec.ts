@@ -288,7 +288,7 @@ describe('An extension', () => {
         localQueues: new LocalQueues(),
       },
       ...{ extendFailureTimes: new Map(), observer: { emit: () => {} }, unregisterLease: () => {} },
-      renewer: { has: () => false },
+      renewer: { has: () => false, isBehindWith: () => false },
       validityMs: (_: unknown, ttlMs: number) => rounds.validityMs(ttlMs),
     } as unknown as LeaseSession;
     return new Lease(['key'], { quorumLock, validity, fencingToken: null }, new LeaseRounds(session, null, null));

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { MasterError, type MasterErrorKind } from '../../../lib/master/errors';
+import type { MasterState } from '../../../lib/master/MasterState';
 import { describeVote, noQuorumError } from '../../../lib/quorum/noQuorum';
 
 describe('The cause of a NO_QUORUM error', () => {
@@ -7,7 +8,7 @@ describe('The cause of a NO_QUORUM error', () => {
     const masters = kinds.map((kind) => {
       return { address: kind, description: kind, error: new MasterError(kind, kind, 'a message'), couldVote: false };
     });
-    return noQuorumError(null, 'No lock', { quorum: 2, labelOf: (address) => address }, masters).cause;
+    return noQuorumError(null, 'No lock', { quorum: 2, masters: [], labelOf: (address) => address }, masters).cause;
   };
 
   it('is preferably an error that needs a change of configuration', () => {
@@ -34,5 +35,21 @@ describe('The description of a refusal that names no expiry', () => {
     const vote = { ...refusal, semaphore: { freePermit: null, permitCount: 2 } };
 
     expect(describeVote({ address: 'a:1', vote })).to.equal('a:1: already held');
+  });
+});
+
+describe('A NO_QUORUM error for a call that was never sent', () => {
+  const error = new MasterError('m', 'not-asked', 'a message');
+  const messageWith = (state: MasterState): string => {
+    const voters = { quorum: 1, masters: [{ state, lastRejection: null }], labelOf: String };
+    return noQuorumError(null, 'No lock', voters, [{ address: 'm', description: '', error, couldVote: false }]).message;
+  };
+
+  it('says that this process is overloaded if the masters are healthy', () => {
+    expect(messageWith({ kind: 'ready' })).to.match(/masters are healthy.*process is overloaded/);
+  });
+
+  it('does not say so if the calls have piled up behind a master that is unavailable', () => {
+    expect(messageWith({ kind: 'unavailable', error } as MasterState)).not.to.match(/healthy|overloaded/);
   });
 });

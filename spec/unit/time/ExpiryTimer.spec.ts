@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { ExpiryTimer, ExpiryPoller } from '../../../lib/time/ExpiryTimer';
@@ -145,5 +146,47 @@ describe('ExpiryTimer', () => {
     countdown.stop();
 
     expect(after).to.equal(before);
+  });
+});
+
+describe('Many expiry timers that are due at once', () => {
+  const COUNT = 1000;
+  const start = (poller: ExpiryPoller, onExpired: () => void): readonly ExpiryTimer[] =>
+    Array.from({ length: COUNT }, () => {
+      const timer = new ExpiryTimer(poller, () => 0, onExpired);
+      timer.check();
+      return timer;
+    });
+
+  it('call back over many turns of the event loop, each of them once', async () => {
+    let firedCount = 0;
+    start(new ExpiryPoller(), () => (firedCount += 1));
+    const counts = [firedCount];
+    while (firedCount < COUNT) counts.push(await nextTurn().then(() => firedCount));
+    await nextTurn();
+
+    expect(Math.max(...counts.map((count, turn) => count - (counts[turn - 1] ?? 0)))).to.be.within(1, 64);
+    expect(firedCount).to.equal(COUNT);
+  });
+
+  it('do not call back if they are stopped while they wait for their turn', async () => {
+    let firedCount = 0;
+    for (const timer of start(new ExpiryPoller(), () => (firedCount += 1))) timer.stop();
+    const firedAtOnce = firedCount;
+    for (let turn = 0; turn < 3; turn += 1) await nextTurn();
+
+    expect(firedCount).to.equal(firedAtOnce).and.be.below(COUNT);
+  });
+
+  it('call back at once under fake timers, which a test may remove before the next turn', () => {
+    const clock = useFakeTimers();
+    try {
+      let firedCount = 0;
+      start(new ExpiryPoller(), () => (firedCount += 1));
+
+      expect(firedCount).to.equal(COUNT);
+    } finally {
+      clock.restore();
+    }
   });
 });
