@@ -185,6 +185,7 @@ describe('A flight', () => {
     it(`gives every host its turn if the computation ${result}`, async () => {
       const hosts = Array.from({ length: 4 }, host);
       await Promise.all(hosts.map((lock) => lock.open()));
+      const failure = new Error('the database is down');
       let computations = 0;
       const compute = async (): Promise<null> => {
         // The other hosts need time to queue, however busy the machine is. The last ones have nobody left to wait for.
@@ -193,14 +194,14 @@ describe('A flight', () => {
           return computations >= 40 || waiters.length >= hosts.length - 1;
         }, 'the other hosts are waiting');
         computations += 1;
-        if (result === 'throws') throw new Error('the database is down');
+        if (result === 'throws') throw failure;
         return null;
       };
       const waits: number[] = [];
       const request = async (flight: SingleFlight): Promise<void> => {
         while (computations < 40) {
           const before = computations;
-          await codeOf(load(flight, 'key', compute));
+          await load(flight, 'key', compute).catch((error: unknown) => expect(error).to.equal(failure));
           waits.push(computations - before);
         }
       };
