@@ -43,7 +43,8 @@ async function price(id: string): Promise<number> {
   const key = `prices/${id}`;
   const entry = (await read(key)) ?? (await refresh(key));
   // Nobody awaits this refresh, so its error must be handled here. The next request tries again.
-  if (Date.now() >= entry.freshUntil) refresh(key).catch((error: unknown) => console.error('The refresh failed:', error));
+  if (Date.now() >= entry.freshUntil)
+    refresh(key).catch((error: unknown) => console.error('The refresh failed:', error));
   return entry.price;
 }
 

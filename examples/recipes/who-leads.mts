@@ -1,5 +1,5 @@
 /**
- * Finds out which process leads a `campaign`, for example to forward a request to it. Each process puts its address in the
+ * Finds out which process leads a `campaign`, for example to forward a request to it. Each process puts its host name in the
  * option `owner`, and any process can read the owner of the lock with `inspect`.
  *
  * The answer can be out of date as soon as it arrives, and it names a leader that has crashed until its TTL expires. A process
@@ -10,15 +10,15 @@ import { campaign, RedisLock } from 'pip-services4-redlock-node';
 
 const MASTERS = 'redis://127.0.0.1:6381,redis://127.0.0.1:6382,redis://127.0.0.1:6383';
 
-/** The address of the leader, or null if nobody leads. */
+/** The host name of the leader, or null if nobody leads. */
 async function findLeader(lock: RedisLock): Promise<string | null> {
   const { isHeld, holders } = await lock.inspect(null, 'billing');
   // A candidate may have the key on a minority of the masters. The holder with the most masters comes first.
   return isHeld ? (holders[0]?.owner ?? null) : null;
 }
 
-function startCandidate(address: string): { readonly isLeading: () => boolean; readonly stop: () => Promise<void> } {
-  const lock = new RedisLock(MASTERS, { owner: address });
+function startCandidate(hostName: string): { readonly isLeading: () => boolean; readonly stop: () => Promise<void> } {
+  const lock = new RedisLock(MASTERS, { owner: hostName });
   let isLeading = (): boolean => false;
   const ended = campaign(lock.mutex('billing'), ({ signal }) => void (isLeading = () => !signal.aborted));
   return { isLeading: () => isLeading(), stop: () => lock.close({ drain: 5_000 }).then(() => ended) };
@@ -27,14 +27,14 @@ function startCandidate(address: string): { readonly isLeading: () => boolean; r
 const observer = new RedisLock(MASTERS);
 console.log(await findLeader(observer)); // null
 
-const first = startCandidate('web-1:8080');
+const first = startCandidate('web-1');
 while (!first.isLeading()) await sleep(10);
-const second = startCandidate('web-2:8080');
-console.log(await findLeader(observer), second.isLeading()); // web-1:8080 false
+const second = startCandidate('web-2');
+console.log(await findLeader(observer), second.isLeading()); // web-1 false
 
 await first.stop();
 while (!second.isLeading()) await sleep(10);
-console.log(await findLeader(observer), first.isLeading()); // web-2:8080 false
+console.log(await findLeader(observer), first.isLeading()); // web-2 false
 
 await second.stop();
 await observer.close();
