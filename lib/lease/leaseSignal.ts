@@ -1,5 +1,7 @@
 /** The two ways in which a lease announces its end: callbacks for nested leases, and the holder's abort signal. */
 
+import { isCalledByAbortSignalAny } from '../time/stackTrace';
+
 const endCallbacks = new WeakMap<object, Set<() => void>>();
 
 /**
@@ -62,8 +64,11 @@ export function abortOnRead(signal: AbortSignal, isDue: () => boolean, fire: () 
 /**
  * Whether the signal is being read by `AbortSignal.any` as the source of an earlier combined signal. If it fired during
  * that read, Node.js 20 and 22 would fail an internal assertion. The timer fires it shortly afterwards instead.
+ *
+ * Only a symbol of Node shows that the signal is such a source. Without that test, even the first combination of an
+ * expired lease's signal would not be aborted yet, and `fetch` would send a request under it.
  */
 function isReadByAbortSignalAny(signal: AbortSignal): boolean {
   const isSource = Object.getOwnPropertySymbols(signal).some(({ description }) => description === 'kDependantSignals');
-  return isSource && /AbortSignal\.any \(node:/.test(new Error().stack ?? '');
+  return isSource && isCalledByAbortSignalAny();
 }

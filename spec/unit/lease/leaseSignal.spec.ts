@@ -65,6 +65,13 @@ describe('A signal that checks the clock when it is read', () => {
     expect(await abortReasonOf(signal)).to.have.property('message', 'expired');
   });
 
+  it('aborts the first signal that is combined from it at once if it is due', () => {
+    const { signal, expire } = expiringSignal();
+    expire();
+
+    expect(AbortSignal.any([signal, unrelated]).aborted).to.equal(true);
+  });
+
   it('aborts a signal that is combined from it once it is due, even through an earlier combination', async () => {
     const { signal, expire } = expiringSignal();
     const earlier = AbortSignal.any([signal, unrelated]);
