@@ -15,11 +15,11 @@ import type { Master } from '../master/Master';
 import { isStarting } from '../master/MasterState';
 import { Timer } from '../time/Timer';
 
-const RECHECK_MESSAGE = 'is being rechecked because this process stalled';
-
 export class StallGuard {
   /** When to stop waiting for masters that have not replied since a stall, on the monotonic clock. */
   #catchUpDeadlineMs: number | null = null;
+  /** The errors with which rechecks took the votes away. A master's state has its error until the recheck ends. */
+  readonly #recheckErrors = new WeakSet<MasterError>();
 
   /** @param hasMissedHeartbeats whether this process's membership has expired since its last heartbeat */
   constructor(
@@ -50,12 +50,13 @@ export class StallGuard {
 
   /** Whether the recheck of some master has not finished yet. */
   get isRechecking(): boolean {
-    return this.masters.some(({ state }) => 'error' in state && state.error.message === RECHECK_MESSAGE);
+    return this.masters.some(({ state }) => 'error' in state && this.#recheckErrors.has(state.error));
   }
 
   #recheck(master: Master): void {
     this.#catchUpDeadlineMs = performance.now() + this.nodeTimeoutMs;
-    const error = new MasterError(master.address, 'unadmitted', RECHECK_MESSAGE);
+    const error = new MasterError(master.address, 'unadmitted', 'is being rechecked because this process stalled');
+    this.#recheckErrors.add(error);
     // The master is probably healthy, so scripts wait for its admission instead of failing at once.
     master.revokeAdmission(error, true);
     // That waiting ends after two timeouts, which is enough for an acquire and its one retry. Otherwise the rollback
