@@ -42,7 +42,7 @@ export function buildHandover(
   const { token, longestTtlMs: longestTtl } = quorumLock;
   // After twice the longest TTL, the earlier tokens have expired everywhere, even on a master that hung and ran an
   // extension late.
-  const formerTokens = lease.heldMs() < 2 * longestTtl ? quorumLock.formerTokens.slice(-MAX_PREVIOUS_TOKENS) : [];
+  const formerTokens = lease.heldMs() < 2 * longestTtl ? quorumLock.previousTokens.slice(-MAX_PREVIOUS_TOKENS) : [];
   const keys = withHeldPermit(lease.keys, quorumLock.keys);
   return { keys, token, formerTokens, ttl, longestTtl, fencingToken: lease.fencingToken };
 }

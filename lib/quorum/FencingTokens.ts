@@ -54,7 +54,7 @@ export class FencingTokens {
     queueEntry: QueueEntry | null,
     options: AttemptOptions,
   ): Promise<AttemptResult> {
-    const proposal = new FencingProposal(this.#fencingClock.propose(), this.masters.length);
+    const proposal = new FencingProposal(this.#fencingClock.propose(), this.masters);
     const attempt = await this.rounds.acquire(keys, ttlMs, queueEntry, { ...options, proposal });
     if (attempt.kind !== 'granted') return attempt;
     this.#fencingClock.observe(Math.max(...proposal.highestTokens));
@@ -70,9 +70,9 @@ export class FencingTokens {
     const { quorumLock, validity, votes } = attempt;
     const { highestTokens } = first;
     // Fewer than a quorum of values might all come from masters that missed the previous holder's token.
-    if (first.mastersThat(this.masters, 'accepted', 'refused').length < this.quorum) return noQuorum(votes, first);
+    if (first.mastersThat('accepted', 'refused').length < this.quorum) return noQuorum(votes, first);
 
-    const second = new FencingProposal(Math.max(...highestTokens) + 1, this.masters.length);
+    const second = new FencingProposal(Math.max(...highestTokens) + 1, this.masters);
     const stopwatch = new Stopwatch(this.clock);
     await this.#writeToAll(quorumLock, second);
     // The extra round also counts against the validity: an expired lock must never be returned.
@@ -87,9 +87,9 @@ export class FencingTokens {
    */
   #isAccepted(proposal: FencingProposal): boolean {
     if (proposal.acceptedCount < this.quorum) return false;
-    const accepted = proposal.mastersThat(this.masters, 'accepted');
+    const accepted = proposal.mastersThat('accepted');
     if (accepted.length < this.quorum) return false;
-    return this.rounds.hasJointQuorum(() => [accepted, proposal.mastersThat(this.masters, 'accepted', 'refused')]);
+    return this.rounds.hasJointQuorum(() => [accepted, proposal.mastersThat('accepted', 'refused')]);
   }
 
   /** Resolves as soon as the proposal is accepted, or when all masters have replied. */

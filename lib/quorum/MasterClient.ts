@@ -147,11 +147,11 @@ export class MasterClient {
     const keyCount = request.keys.length;
     return this.master.run(RELEASE.sha, keyCount, args, shouldResend).then((rawReply) => {
       const reply = decodeRelease(address, request, rawReply);
-      if (votes.spansIncarnations) {
+      if (!votes.incarnations.areAllCurrent) {
         // A superseded server may confirm a release while its replacement has a copy of the lock. So that confirmation
         // does not count, and the lock is deleted from the new server as an orphan.
         for (const client of clients) client.#voidIfSuperseded(votes, quorumLock);
-        if (!votes.counts(this.master)) return onUnconfirmed(supersededError(address));
+        if (!votes.incarnations.isCurrent(this.index)) return onUnconfirmed(supersededError(address));
       }
       if (reply.kind === 'none') return onUnconfirmed(reply.error);
       if (reply.count > 0) this.#recentReleases.add(quorumLock, performance.now());
@@ -166,7 +166,7 @@ export class MasterClient {
   }
 
   #voidIfSuperseded(votes: Votes, quorumLock: QuorumLock): void {
-    if (!votes.counts(this.master) && votes.void(this.index)) this.#trackUnconfirmedRelease(quorumLock);
+    if (!votes.incarnations.isCurrent(this.index) && votes.void(this.index)) this.#trackUnconfirmedRelease(quorumLock);
   }
 
   /** Writes a lock that is still valid to this master, in the background. The reply is not a vote. */
@@ -187,8 +187,8 @@ export class MasterClient {
   }
 
   /** Casts a vote on whether the master still has the lock, without writing. The master need not be admitted. */
-  verify({ keys, token, formerTokens }: QuorumLock, votes: Votes): void {
-    const args = [...keys, ...encodeVerify(token, formerTokens)];
+  verify({ keys, token, previousTokens }: QuorumLock, votes: Votes): void {
+    const args = [...keys, ...encodeVerify(token, previousTokens)];
     this.master.run(VERIFY.sha, keys.length, args, alwaysResend, false).then(
       (rawReply) => {
         const reply = decodeVerify(this.master.address, rawReply);
@@ -218,9 +218,9 @@ export class MasterClient {
 
   /** The master may still hold the lock, under its current token or under one from before an adoption. */
   #trackUnconfirmedRelease(source: QuorumLock): void {
-    const { keys, formerTokens, longestTtlMs } = source;
+    const { keys, previousTokens, longestTtlMs } = source;
     const isReleased = source.mustDeleteOn(this.index);
-    for (const token of [source.token, ...formerTokens]) {
+    for (const token of [source.token, ...previousTokens]) {
       this.master.addOrphan({ keys, token, isReleased, source }, longestTtlMs, true);
     }
   }

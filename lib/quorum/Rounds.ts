@@ -74,7 +74,10 @@ interface RoundSettings {
  */
 export type JointQuorumCheck = (participants: () => Participants) => boolean;
 
-type HandedOverLock = Pick<QuorumLock, 'keys' | 'token' | 'formerTokens' | 'longestTtlMs'>;
+interface HandedOverLock extends Pick<QuorumLock, 'keys' | 'token' | 'longestTtlMs'> {
+  /** The previous tokens, under the name that the public `LeaseHandover` has for them. */
+  readonly formerTokens: readonly string[];
+}
 
 export interface AttemptOptions {
   /** The holder ids to which the caller no longer defers after a split vote. See `splitVotes.ts`. */
@@ -163,7 +166,7 @@ export class Rounds {
       const shouldRetry = winnerId === ownId && votes.isComplete && round < MAX_SPLIT_VOTE_ROUNDS && hasTimeLeft;
       if (!shouldRetry) {
         await this.#rollBack(quorumLock, votes);
-        return failedAttempt(this.masters, votes, await votes.verdict(), winnerId);
+        return failedAttempt(votes, await votes.verdict(), winnerId);
       }
       // We won a split vote. Keep our grants, and give the other contenders time to roll theirs back.
       await sleep(1 + elapsedMs / 2);
@@ -188,12 +191,12 @@ export class Rounds {
     if (mayExpireFirst && !(await settlesWithin(decision, validity.validityMs))) return { outcome: 'late', votes };
     if ((await decision).vote === 'against') return { outcome: 'refused', votes };
 
-    const participants = (): Participants => participantsOf(this.masters, votes.countedVotes(this.masters));
-    if (!votes.hasQuorum(this.masters) || !this.hasJointQuorum(participants)) {
+    const participants = (): Participants => participantsOf(this.masters, votes.countedVotes());
+    if (!votes.hasQuorum() || !this.hasJointQuorum(participants)) {
       // The masters that have not replied yet may make up for a superseded server, or be the ones that an overlapping
       // membership shares with us.
       await votes.waitForAll();
-      if (!votes.hasQuorum(this.masters) || !this.hasJointQuorum(participants)) return { outcome: 'refused', votes };
+      if (!votes.hasQuorum() || !this.hasJointQuorum(participants)) return { outcome: 'refused', votes };
     }
 
     const elapsedMs = validity.stopwatch.elapsedMs();
@@ -271,7 +274,7 @@ export class Rounds {
     isLeaseValid: boolean,
     maxReplacedMs = Infinity,
   ): Promise<ExtendResult> {
-    const { keys, token, formerTokens: previousTokens } = quorumLock;
+    const { keys, token, previousTokens } = quorumLock;
     const votes = this.#newVotes(grantVerdict);
     const validity = this.#startValidity(ttlMs);
     quorumLock.recordExtension(ttlMs, votes);
@@ -281,9 +284,9 @@ export class Rounds {
 
     // A failed extension is a loss only if enough masters say that they lack the token. The outstanding votes may tell.
     await votes.verdict();
-    if (!votes.hasQuorum(this.masters) && !this.#isLost(votes)) await votes.waitForAll();
+    if (!votes.hasQuorum() && !this.#isLost(votes)) await votes.waitForAll();
     if (this.#isLost(votes)) return { kind: 'lost', masterVotes: votes.masterVotes };
-    if (!votes.hasQuorum(this.masters)) return { kind: 'no-quorum', masterVotes: votes.countedVotes(this.masters) };
+    if (!votes.hasQuorum()) return { kind: 'no-quorum', masterVotes: votes.countedVotes() };
 
     if (validity.stopwatch.elapsedMs() >= validity.validityMs) return { kind: 'expired', votes };
     if (!isWithinRoundLimit(validity.stopwatch.elapsedMs())) {
@@ -353,13 +356,13 @@ export class Rounds {
     queueAction: QueueAction = 'none',
     only: ReadonlySet<number> | null = null,
   ): Promise<ReleaseResult> {
-    const { keys, token, formerTokens, queueEntry } = quorumLock;
+    const { keys, token, previousTokens, queueEntry } = quorumLock;
     const votes = this.#newVotes(releaseVerdict);
     quorumLock.markReleased();
     const request = {
       keys,
       token,
-      previousTokens: formerTokens,
+      previousTokens,
       queueEntry,
       queueAction: this.isNotifying ? queueAction : 'no-notify',
     } as const;
@@ -394,9 +397,7 @@ export class Rounds {
   }
 
   #newVotes(rule: VerdictRule): Votes {
-    // The addresses are read for each round, because discovery can change them while the lock is open.
-    const addresses = this.masters.map(({ address }) => address);
-    return new Votes(addresses, this.quorum, rule);
+    return new Votes(this.masters, this.quorum, rule);
   }
 
   /** Whether no quorum is possible without this many masters. */
@@ -424,17 +425,12 @@ function isWithinRoundLimit(elapsedMs: number): boolean {
  *
  * @param winnerId the contender that goes first if the vote was split, or null
  */
-function failedAttempt(
-  masters: readonly Master[],
-  votes: Votes,
-  verdict: Verdict,
-  winnerId: string | null,
-): FailedAttempt {
+function failedAttempt(votes: Votes, verdict: Verdict, winnerId: string | null): FailedAttempt {
   // A refused attempt has the verdict 'granted' if its quorum relied on a superseded server, or was no joint quorum. It
   // counts as contention if some master refused, and as an outage otherwise.
   const isTaken = verdict === 'taken' || (verdict === 'granted' && votes.count('taken') > 0);
-  const lackedJointQuorum = !isTaken && votes.hasQuorum(masters);
-  const masterVotes = lackedJointQuorum ? votes.masterVotes.map(withoutJointQuorum) : votes.countedVotes(masters);
+  const lackedJointQuorum = !isTaken && votes.hasQuorum();
+  const masterVotes = lackedJointQuorum ? votes.masterVotes.map(withoutJointQuorum) : votes.countedVotes();
   const kind = isTaken ? 'taken' : 'no-quorum';
   return winnerId === null ? { kind, masterVotes, votes } : { kind, masterVotes, votes, deferredTo: winnerId };
 }

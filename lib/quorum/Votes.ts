@@ -8,9 +8,10 @@
 
 import type { Participants } from '../admission/Admission';
 import { MasterError } from '../master/errors';
-import { incarnationChangeCount, type Master } from '../master/Master';
+import type { Master } from '../master/Master';
 import type { Contended } from '../protocol/acquire';
 import type { FencingVerdict } from '../protocol/fencing';
+import { Incarnations, type Voter } from './Incarnations';
 
 /** The vote of one master in one round. */
 export type Vote =
@@ -84,8 +85,8 @@ export const releaseVerdict: VerdictRule = ({ granted, taken, absent, pending },
 export class Votes {
   /** Called when the last master has voted, which may be long after the verdict. */
   onComplete: (() => void) | null = null;
+  readonly incarnations: Incarnations;
   readonly #votes: (Vote | null)[];
-  readonly #changeCount = incarnationChangeCount();
   /** Caches {@link masterVotes} until the next vote, because a refused attempt reads it several times. */
   #masterVotes: readonly MasterVote[] | null = null;
   readonly #counts: Record<Vote['kind'] | 'pending', number>;
@@ -93,17 +94,18 @@ export class Votes {
   readonly #listeners: (() => void)[] = [];
 
   constructor(
-    private readonly addresses: readonly string[],
+    private readonly masters: readonly Voter[],
     private readonly quorum: number,
     private readonly rule: VerdictRule,
   ) {
-    this.#votes = new Array<Vote | null>(addresses.length).fill(null);
-    this.#counts = { granted: 0, taken: 0, absent: 0, none: 0, pending: addresses.length };
+    this.incarnations = new Incarnations(masters);
+    this.#votes = new Array<Vote | null>(masters.length).fill(null);
+    this.#counts = { granted: 0, taken: 0, absent: 0, none: 0, pending: masters.length };
   }
 
   /** The verdict, or null while an outstanding vote could still change it. */
   get currentVerdict(): Verdict | null {
-    return this.rule(this.#counts, this.addresses.length, this.quorum);
+    return this.rule(this.#counts, this.masters.length, this.quorum);
   }
 
   /** Resolves as soon as no outstanding vote could change the verdict. */
@@ -126,7 +128,7 @@ export class Votes {
 
   /** The votes so far, in the order of the masters. Later votes do not change the returned array. */
   get masterVotes(): readonly MasterVote[] {
-    this.#masterVotes ??= this.addresses.map((address, index) => ({ address, vote: this.#votes[index] ?? null }));
+    this.#masterVotes ??= this.masters.map(({ address }, index) => ({ address, vote: this.#votes[index] ?? null }));
     return this.#masterVotes;
   }
 
@@ -139,34 +141,21 @@ export class Votes {
     return this.#counts[kind];
   }
 
-  /**
-   * The votes so far, without the grants of masters that got a new incarnation during the round. Such a grant may come
-   * from the previous server, and the new one may have copied from the others before our request reached them.
-   */
-  countedVotes(masters: readonly Master[]): readonly MasterVote[] {
-    if (!this.spansIncarnations) return this.masterVotes;
+  /** The votes so far, without the grants of masters that got a new incarnation during the round. */
+  countedVotes(): readonly MasterVote[] {
+    if (this.incarnations.areAllCurrent) return this.masterVotes;
     return this.masterVotes.map((masterVote, index) => {
       const { address, vote } = masterVote;
-      if (vote?.kind !== 'granted' || masters[index]?.countsSince(this.#changeCount) !== false) return masterVote;
+      if (vote?.kind !== 'granted' || this.incarnations.isCurrent(index)) return masterVote;
       return { address, vote: { kind: 'none', error: supersededError(address) } };
     });
-  }
-
-  /** Whether this process has learned of a new incarnation of any master since the round started. Usually it has not. */
-  get spansIncarnations(): boolean {
-    return this.#changeCount !== incarnationChangeCount();
-  }
-
-  /** Whether a master's vote counts. It does not if the master got a new incarnation during the round. */
-  counts(master: Master): boolean {
-    return master.countsSince(this.#changeCount);
   }
 
   /** Turns the vote of a superseded server into an abstention. Returns false if there is no such vote. */
   void(index: number): boolean {
     const vote = this.#votes[index] ?? null;
     if (vote === null || vote.kind === 'none') return false;
-    this.#votes[index] = { kind: 'none', error: supersededError(this.addresses[index] ?? '') };
+    this.#votes[index] = { kind: 'none', error: supersededError(this.masters[index]?.address ?? '') };
     this.#masterVotes = null;
     this.#counts[vote.kind] -= 1;
     this.#counts.none += 1;
@@ -174,9 +163,9 @@ export class Votes {
   }
 
   /** Whether the {@link countedVotes} include a quorum of grants. */
-  hasQuorum(masters: readonly Master[]): boolean {
-    if (!this.spansIncarnations) return this.#counts.granted >= this.quorum;
-    return this.countedVotes(masters).filter(({ vote }) => vote?.kind === 'granted').length >= this.quorum;
+  hasQuorum(): boolean {
+    if (this.incarnations.areAllCurrent) return this.#counts.granted >= this.quorum;
+    return this.countedVotes().filter(({ vote }) => vote?.kind === 'granted').length >= this.quorum;
   }
 
   /** Records the vote of the master with this index. Each master must vote exactly once. */
@@ -224,14 +213,15 @@ export function withoutJointQuorum(masterVote: MasterVote): MasterVote {
 /** A fencing token that is proposed to all masters, and their verdicts on it. See `FencingTokens.ts`. */
 export class FencingProposal {
   acceptedCount = 0;
-  readonly #changeCount = incarnationChangeCount();
+  readonly #incarnations: Incarnations;
   readonly #verdicts: (FencingVerdict | null)[];
 
   constructor(
     readonly fencingToken: number,
-    masterCount: number,
+    private readonly masters: readonly Master[],
   ) {
-    this.#verdicts = new Array<FencingVerdict | null>(masterCount).fill(null);
+    this.#incarnations = new Incarnations(masters);
+    this.#verdicts = new Array<FencingVerdict | null>(masters.length).fill(null);
   }
 
   record(index: number, verdict: FencingVerdict): void {
@@ -245,9 +235,9 @@ export class FencingProposal {
   }
 
   /** The masters with one of these verdicts. As in {@link Votes.countedVotes}, a new incarnation voids a verdict. */
-  mastersThat(masters: readonly Master[], ...kinds: readonly FencingVerdict['kind'][]): readonly Master[] {
-    return masters.filter((master, index) => {
-      return kinds.includes(this.#verdicts[index]?.kind ?? 'none') && master.countsSince(this.#changeCount);
+  mastersThat(...kinds: readonly FencingVerdict['kind'][]): readonly Master[] {
+    return this.masters.filter((_, index) => {
+      return kinds.includes(this.#verdicts[index]?.kind ?? 'none') && this.#incarnations.isCurrent(index);
     });
   }
 

@@ -9,6 +9,7 @@ import { QuorumLock, type ExtendResult, type Validity } from '../../../lib/quoru
 import { RoundLimiter } from '../../../lib/quorum/RoundLimiter';
 import { releaseVerdict, Votes, type Verdict } from '../../../lib/quorum/Votes';
 import { Stopwatch, systemClock } from '../../../lib/time/Stopwatch';
+import { votersAt } from '../quorum/voters';
 
 const TTL_MS = 1000;
 const DRIFT_MS = 12;
@@ -46,7 +47,7 @@ class FakeRounds extends LeaseRounds {
             ? {
                 kind: 'extended',
                 validity: { stopwatch, ttlMs, validityMs: this.validityMs(ttlMs) },
-                votes: new Votes(['m:0'], 1, releaseVerdict),
+                votes: new Votes(votersAt(['m:0']), 1, releaseVerdict),
               }
             : result,
         ),
@@ -62,7 +63,7 @@ class FakeRounds extends LeaseRounds {
 
   override async release(): Promise<ReleaseOutcome> {
     this.calls.push('release');
-    return new LazyReleaseOutcome({ verdict: this.verdict, votes: new Votes(['m:0'], 1, releaseVerdict) });
+    return new LazyReleaseOutcome({ verdict: this.verdict, votes: new Votes(votersAt(['m:0']), 1, releaseVerdict) });
   }
 
   override verifyLost = (): Promise<boolean> => new Promise((resolve) => (this.settleVerification = resolve));

@@ -28,6 +28,7 @@ export class FakeMaster {
    */
   state: 'ready' | 'unavailable' | 'cut' | 'late' = 'ready';
   isAdmitted = true;
+  incarnationCount = 0;
   #delayedReplies: (() => void)[] = [];
 
   constructor(readonly address: string) {}
@@ -57,10 +58,6 @@ export class FakeMaster {
   }
 
   revokeAdmission(): void {}
-
-  countsSince(): boolean {
-    return true;
-  }
 
   #reply(
     command: Command,

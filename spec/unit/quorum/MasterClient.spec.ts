@@ -9,6 +9,7 @@ import { encodeRelease, RELEASE } from '../../../lib/protocol/release';
 import { MasterClient } from '../../../lib/quorum/MasterClient';
 import { QuorumLock, type MasterLockState } from '../../../lib/quorum/QuorumLock';
 import { grantVerdict, releaseVerdict, Votes, type Vote } from '../../../lib/quorum/Votes';
+import { votersAt } from './voters';
 
 const TTL_MS = 1000;
 const ORPHAN = { token: 'token', keys: ['key'] };
@@ -27,7 +28,7 @@ describe('MasterClient', () => {
     scriptCalls = [];
     orphans = [];
     revocations = [];
-    votes = new Votes(['m:0', 'm:1'], 2, grantVerdict);
+    votes = new Votes(votersAt(['m:0', 'm:1']), 2, grantVerdict);
     quorumLock = new QuorumLock(['key'], 'token', [], TTL_MS, 2, 'pending');
   });
 
@@ -57,9 +58,9 @@ describe('MasterClient', () => {
     return clientWith(reply).acquire({ votes, quorumLock, request, args: ACQUIRE_ARGS, proposal: null });
   };
   const release = (reply: () => Promise<unknown>): Promise<boolean> => {
-    votes = new Votes(['m:0', 'm:1'], 2, releaseVerdict);
-    const { keys, token, formerTokens } = quorumLock;
-    const request = { keys, token, previousTokens: formerTokens, queueEntry: null, queueAction: 'dequeue' as const };
+    votes = new Votes(votersAt(['m:0', 'm:1']), 2, releaseVerdict);
+    const { keys, token, previousTokens } = quorumLock;
+    const request = { keys, token, previousTokens, queueEntry: null, queueAction: 'dequeue' as const };
     return clientWith(reply).release({
       votes,
       quorumLock,

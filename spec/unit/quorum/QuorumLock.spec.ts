@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { QuorumLock, type MasterLockState } from '../../../lib/quorum/QuorumLock';
 
 const lockOn = (masters: number, state: MasterLockState): QuorumLock =>
-  new QuorumLock(['key'], 'token', ['former'], 1000, masters, state);
+  new QuorumLock(['key'], 'token', ['previous'], 1000, masters, state);
 const statesOf = (quorumLock: QuorumLock, masters: number): readonly MasterLockState[] =>
   Array.from({ length: masters }, (_, index) => quorumLock.stateOn(index));
 
@@ -27,7 +27,12 @@ describe('QuorumLock', () => {
 
   it('is not released at first', () => {
     const quorumLock = lockOn(1, 'held');
-    expect(quorumLock).to.deep.include({ keys: ['key'], token: 'token', formerTokens: ['former'], queueEntry: null });
+    expect(quorumLock).to.deep.include({
+      keys: ['key'],
+      token: 'token',
+      previousTokens: ['previous'],
+      queueEntry: null,
+    });
     expect([quorumLock.longestTtlMs, quorumLock.isReleased]).to.eql([1000, false]);
   });
 

@@ -8,6 +8,7 @@ import {
   type Verdict,
   type Vote,
 } from '../../../lib/quorum/Votes';
+import { votersAt } from './voters';
 
 const ACQUIRE_VOTES: readonly Vote[] = [
   { kind: 'granted' },
@@ -81,7 +82,7 @@ async function checkAllOrders(
   const settledBy = oracle(quorum, outcome, kinds);
   for (const cast of everyVote(size, kinds)) {
     for (const order of everyOrder([...cast.keys()])) {
-      const votes = new Votes(addresses(size), quorum, rule);
+      const votes = new Votes(votersAt(addresses(size)), quorum, rule);
       let verdict: Verdict | null = null;
       void votes.verdict().then((settled) => (verdict = settled));
       let seen: PartialVotes = cast.map(() => null);
@@ -117,7 +118,7 @@ describe('Votes', () => {
   }
 
   it('return a verdict that was reached before it was requested', async () => {
-    const votes = new Votes(addresses(3), 2, grantVerdict);
+    const votes = new Votes(votersAt(addresses(3)), 2, grantVerdict);
     votes.cast(2, { kind: 'granted' });
     votes.cast(0, { kind: 'granted' });
 
@@ -125,7 +126,7 @@ describe('Votes', () => {
   });
 
   it('keep their verdict when the last vote arrives later', async () => {
-    const votes = new Votes(addresses(3), 2, grantVerdict);
+    const votes = new Votes(votersAt(addresses(3)), 2, grantVerdict);
     const verdict = votes.verdict();
     for (const index of [0, 1])
       votes.cast(index, { kind: 'taken', remainingMs: null, position: null, holderId: null, owner: '' });
@@ -136,7 +137,7 @@ describe('Votes', () => {
   });
 
   it('list the vote of each master, with null for an outstanding one', () => {
-    const votes = new Votes(addresses(2), 2, grantVerdict);
+    const votes = new Votes(votersAt(addresses(2)), 2, grantVerdict);
     votes.cast(1, { kind: 'taken', remainingMs: 7, position: null, holderId: null, owner: '' });
 
     expect(votes.masterVotes).to.eql([

@@ -98,6 +98,18 @@ describe('An extension', () => {
     expect(extended.stopwatch.elapsedMs()).to.equal(40);
   });
 
+  it('does not count the grant of a master that got a new incarnation during the round', async () => {
+    const { quorumLock } = await grantBy(3);
+    masterAt(1).state = 'late';
+    masterAt(2).state = 'unavailable';
+    const extending = rounds.extend(quorumLock, LONGER_MS, true);
+    await flushPromises();
+    masterAt(0).incarnationCount += 1;
+    masterAt(1).sendReplies();
+
+    expect((await extending).kind).to.equal('no-quorum');
+  });
+
   it('does not wait for a slow master when it has a quorum', async () => {
     const { quorumLock } = await grantBy(3);
     masterAt(2).state = 'late';

@@ -8,6 +8,7 @@ import {
   SplitVoteRetries,
 } from '../../../lib/quorum/splitVotes';
 import { GRANTED, grantVerdict, Votes, type MasterVote, type Vote } from '../../../lib/quorum/Votes';
+import { votersAt } from './voters';
 
 const NO_CONTENDERS: ReadonlySet<string> = new Set();
 const taken = (holderId: string | null): Vote => ({
@@ -54,7 +55,7 @@ describe('The winner of a split vote', () => {
 
 describe('The winner of a split vote, while votes are outstanding,', () => {
   const round = (...cast: readonly Vote[]): readonly [Votes, Promise<string | null>] => {
-    const votes = new Votes(['a', 'b', 'c'], 2, grantVerdict);
+    const votes = new Votes(votersAt(['a', 'b', 'c']), 2, grantVerdict);
     for (const [index, vote] of cast.entries()) votes.cast(index, vote);
     return [votes, awaitSplitWinner(votes, 2, 'm', NO_CONTENDERS)];
   };
@@ -67,7 +68,7 @@ describe('The winner of a split vote, while votes are outstanding,', () => {
   });
 
   it('is picked if one of five masters is unavailable, and both refusals arrive before the grants', async () => {
-    const votes = new Votes([...'abcde'], 3, grantVerdict);
+    const votes = new Votes(votersAt([...'abcde']), 3, grantVerdict);
     for (const [index, vote] of [TIMED_OUT, taken('x'), taken('x')].entries()) votes.cast(index, vote);
     const winner = awaitSplitWinner(votes, 3, 'm', NO_CONTENDERS);
     for (const index of [3, 4]) {

@@ -1,0 +1,28 @@
+/**
+ * Rule 6 of the crash vectors (see docs/protocol.md): a round ignores the vote of a master if this process has learned of
+ * a new incarnation of it since the round began. Such a vote may come from the previous server, and the new one may have
+ * copied from the others before our request reached them.
+ */
+
+import type { Master } from '../master/Master';
+
+export type Voter = Pick<Master, 'address' | 'incarnationCount'>;
+
+/** The incarnations of the masters at the start of a round. */
+export class Incarnations {
+  readonly #counts: readonly number[];
+
+  constructor(private readonly masters: readonly Voter[]) {
+    this.#counts = masters.map(({ incarnationCount }) => incarnationCount);
+  }
+
+  /** Whether the vote of the master with this index counts. */
+  isCurrent(index: number): boolean {
+    return this.masters[index]?.incarnationCount === this.#counts[index];
+  }
+
+  /** Whether all votes count, as they usually do. */
+  get areAllCurrent(): boolean {
+    return this.#counts.every((_, index) => this.isCurrent(index));
+  }
+}
