@@ -1,0 +1,53 @@
+# Prometheus alert rules for a service that uses locks. docs/on-call.md says what to do about each alert.
+#
+# Each expression has two halves. The first is for the metrics of counters.ts, and the second is for those of the
+# OpenTelemetry entry point. You can delete the half that you do not use.
+groups:
+  - name: redlock
+    rules:
+      # The gauge is 1 for each master that can vote, so this works for any number of masters.
+      - alert: RedlockNoQuorum
+        expr: |
+          avg without (name) (lock_values{name=~"redlock\\.ready\\..+"}) <= 0.5
+          or avg without (redlock_master) (redlock_ready) <= 0.5
+        for: 30s
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.instance }} cannot acquire or renew locks, because too few masters can vote.'
+
+      # A process that starts without a quorum reports no gauges, so RedlockNoQuorum does not cover it.
+      - alert: RedlockCallsFailing
+        expr: |
+          increase(lock_events{name="redlock.failed"}[5m]) > 0
+          or increase(redlock_failed_total[5m]) > 0
+        labels: { severity: page }
+        annotations:
+          summary: 'Lock calls of {{ $labels.instance }} are failing.'
+
+      # The library starts this counter at 0. Otherwise Prometheus would not see the first loss as an increase.
+      - alert: RedlockLockLost
+        expr: |
+          increase(lock_events{name="redlock.lost"}[5m]) > 0
+          or increase(redlock_lost_total[5m]) > 0
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.instance }} lost a lock, and its work may have continued without it.'
+
+      - alert: RedlockMasterNotReady
+        expr: |
+          lock_values{name=~"redlock\\.ready\\..+"} == 0
+          or redlock_ready == 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'A master of {{ $labels.instance }} cannot vote, and one more failure may stop locking.'
+
+      # Some timeouts are normal under contention. Adjust the threshold, which is in timeouts per second, to your service.
+      - alert: RedlockWaitsTimingOut
+        expr: |
+          rate(lock_events{name="redlock.timed_out"}[5m]) > 0.1
+          or rate(redlock_timed_out_total[5m]) > 0.1
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'Calls of {{ $labels.instance }} keep timing out, so a holder may be stuck.'
