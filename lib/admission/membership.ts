@@ -9,6 +9,7 @@
  *
  * See docs/protocol.md, "Membership changes".
  */
+import { majority } from '../config/majority';
 import { createHash } from 'node:crypto';
 import type { MasterEndpoint } from '../config/MasterEndpoint';
 import type { Ballot, GuardState, MembershipEntry } from '../protocol/guardRecord';
@@ -124,8 +125,7 @@ function shortHash(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 12);
 }
 
-/** The smallest quorum that a process can be configured with. */
-export const majority = (size: number): number => Math.floor(size / 2) + 1;
+export { majority };
 
 /** Any set of this many masters, a blocking set, intersects every majority: 2 of 3, 2 of 4, or 3 of 5. */
 export const blockingSetSize = (size: number): number => size - Math.floor(size / 2);

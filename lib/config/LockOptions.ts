@@ -2,6 +2,7 @@
 import { hostname } from 'node:os';
 import { configError, invalidValueError } from '../contract/configErrors';
 import { type Section, redactIfSensitive } from './Section';
+import { majority } from './majority';
 
 /** The maximum length of `options.owner`. It is limited because the owner is sent with every lock token. */
 export const MAX_OWNER_LENGTH = 100;
@@ -181,10 +182,10 @@ function readDriftFactor(options: Section, key: string): number | null {
  * majority, which would let two clients reach it at the same time
  */
 export function quorumSize(options: LockOptions, masters: number): number {
-  const majority = Math.floor(masters / 2) + 1;
-  if (options.quorum === 'majority') return majority;
-  if (options.quorum >= majority && options.quorum <= masters) return options.quorum;
-  const bound = `a whole number from ${majority} (a majority of ${masters} masters) to ${masters}`;
+  const smallest = majority(masters);
+  if (options.quorum === 'majority') return smallest;
+  if (options.quorum >= smallest && options.quorum <= masters) return options.quorum;
+  const bound = `a whole number from ${smallest} (a majority of ${masters} masters) to ${masters}`;
   throw invalidValueError('options.quorum', String(options.quorum), bound);
 }
 
