@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, sep } from 'node:path';
 
 /** The root folder of the project. */
 export const ROOT = join(__dirname, '..', '..', '..');
@@ -20,12 +20,12 @@ export const CHANGELOG = pageAt('CHANGELOG.md');
 /** The page for developers of the library. */
 export const CONTRIBUTING = pageAt('CONTRIBUTING.md');
 
-/** The pages for users of the library. */
+/** The README and the whole manual, including the pages for reviewers in docs/internals. */
 export const PAGES: readonly Page[] = [
   README,
-  ...readdirSync(join(ROOT, 'docs'))
+  ...readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.md'))
-    .map((name) => pageAt(`docs/${name}`)),
+    .map((name) => pageAt(`docs/${name.split(sep).join('/')}`)),
 ];
 
 /** A fenced block of code. */
