@@ -1,5 +1,5 @@
 /**
- * Admission decides which masters may vote. This file is the entry point of the folder, and docs/protocol.md has the
+ * Admission decides which masters may vote. This file is the entry point of the folder, and docs/internals/protocol.md has the
  * full safety argument.
  *
  * ## The problem

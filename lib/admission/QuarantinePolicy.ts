@@ -6,7 +6,7 @@
  * admit a master after the default 60 s while the service still holds ten-minute locks. So a process waits for the
  * longest guard that it knows of, and stores its own for the others to see.
  *
- * See docs/protocol.md, "Three ways to be admitted".
+ * See docs/internals/protocol.md, "Three ways to be admitted".
  */
 import { SAFETY_DEFAULTS } from '../config/LockOptions';
 import type { Master } from '../master/Master';

@@ -67,7 +67,7 @@ export class Recovery {
   /** Ends the current sleep of each candidate early. */
   readonly #notifier = new Notifier();
   /**
-   * How old an incarnation must be before a copy covers the locks of other memberships: W in docs/protocol.md. Their
+   * How old an incarnation must be before a copy covers the locks of other memberships: W in docs/internals/protocol.md. Their
    * processes do not see our note.
    *
    * Suppose that B grants them a lock and restarts empty while the request to A is still on its way. If we copied from A and

@@ -12,7 +12,7 @@
  * 3. Quarantine: it waits out the restart guard, after which every lock that it lost has expired.
  *
  * This file decides what the guard records allow right now. `recoveryPlan.ts` adds the passage of time, and with it the
- * end of a quarantine. See docs/protocol.md, "Admission".
+ * end of a quarantine. See docs/internals/protocol.md, "Admission".
  */
 import type { Ballot, MembershipEntry } from '../protocol/guardRecord';
 import {
@@ -128,7 +128,7 @@ function chooseFounders(
   // and can grant a held lock of ABC in two situations if C, which still has its data, is unreachable:
   // - A and B have lost their data together.
   // - B has lost its data, and A was cut off from all of our processes until its entry expired.
-  // See docs/protocol.md, "Assumptions".
+  // See docs/internals/protocol.md, "Assumptions".
   const outsiders = views.filter((view) => !overlapping.some((other) => other.possibleMembers.has(view.id)));
   const isNewInstallation = outsiders.filter((view) => view.isPristine).length >= majority(size);
 
@@ -246,7 +246,7 @@ export function coversOverlapping(
  * If this is false, the candidate sets its fencing counter to its own clock plus 60 s (`FencingFloor.isAboveClock`).
  * Tokens are proposed from the processes' clocks, in microseconds, and a master refuses a jump to more than 60 s ahead
  * of its own, so that value is above the forgotten tokens. This assumes that the clocks agree to within 60 s, and that
- * the master's has not been set back. See docs/protocol.md, "Fencing tokens".
+ * the master's has not been set back. See docs/internals/protocol.md, "Fencing tokens".
  */
 export function canRecoverFencingToken(membership: Membership, peers: readonly MasterView[]): boolean {
   return peers.filter(isAdmittedAnywhere).length >= majority(membership.members.length);

@@ -7,7 +7,7 @@
  * each master, and reads the heartbeats of the other memberships. A lock then needs a joint quorum: a majority of our
  * own masters, plus enough masters of each overlapping membership to intersect all of its majorities.
  *
- * See docs/protocol.md, "Membership changes".
+ * See docs/internals/protocol.md, "Membership changes".
  */
 import { majority } from '../config/majority';
 import { createHash } from 'node:crypto';
@@ -140,7 +140,7 @@ export const heartbeatIntervalMs = (guardMs: number): number => Math.min(5_000, 
  * This is not enforced. A process that stalls for less than this time may acquire a lock as soon as it wakes. If it
  * then stalls again or dies before its overdue heartbeat is stored, and no other process uses the membership, the lock
  * outlives the entry. That matters only if the membership is changed or a master loses data just then. See
- * docs/protocol.md, "Assumptions".
+ * docs/internals/protocol.md, "Assumptions".
  */
 export const membershipExpiryMs = (guardMs: number): number => guardMs + 2 * heartbeatIntervalMs(guardMs);
 
@@ -268,7 +268,7 @@ function describeOverlap(
   const { weCameFirst, haveCoexisted, areBothEstablished, maxWaitMs } = compareAges(own, other.id, views);
   // The newer of two memberships always needs the joint quorum, so the older one may do without it when a common master
   // is down. Once they look like two services rather than a rolling update, both may do without it in that case. That
-  // gives up some safety for availability: see docs/protocol.md, "Assumptions".
+  // gives up some safety for availability: see docs/internals/protocol.md, "Assumptions".
   let jointQuorum: OverlappingMembership['jointQuorum'] = 'unnecessary';
   if (needsJointQuorum) jointQuorum = weCameFirst || haveCoexisted ? 'best-effort' : 'required';
 

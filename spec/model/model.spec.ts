@@ -1,4 +1,4 @@
-/** Exhaustive searches of small models of the protocol. See docs/verification.md. */
+/** Exhaustive searches of small models of the protocol. See docs/internals/verification.md. */
 import { expect } from 'chai';
 import type { Case } from './Case';
 import { CHANGED_RULES, KNOWN_LIMITS, SMALL_CASES } from './cases';

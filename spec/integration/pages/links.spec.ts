@@ -72,7 +72,7 @@ describe('The links in the documentation', () => {
     expect(namesOf(page)).to.deep.equal({ used: ['d'], given: ['d'] });
     expect(anchorsOf(page)).to.deep.equal(['a-b-c']);
     expect(exists(page, 'guarantees.md#terms')).to.equal(true);
-    const wrong = ['guarantees.md#term', 'docs/protocol.md', 'nothing.md', 'https://example.com/', '#b'];
+    const wrong = ['guarantees.md#term', 'docs/internals/protocol.md', 'nothing.md', 'https://example.com/', '#b'];
     expect(wrong.filter((target) => exists(page, target))).to.deep.equal([]);
   });
 });

@@ -33,7 +33,7 @@ const everyOrder = (indexes: Order): readonly Order[] =>
         everyOrder(indexes.filter((index) => index !== first)).map((rest) => [first, ...rest]),
       );
 
-/** The verdict on a complete set of votes, according to docs/protocol.md. */
+/** The verdict on a complete set of votes, according to docs/internals/protocol.md. */
 type Outcome = (votes: readonly Vote[], quorum: number) => Verdict;
 
 const countOf = (votes: readonly Vote[], ...kinds: readonly Vote['kind'][]): number =>
