@@ -19,8 +19,7 @@
  * Check these whenever ioredis is upgraded. None of them is part of its documented API.
  *
  * - `ScriptCall` extends `Command`. It overrides `toWritable` and replaces `args` and `promise`, so that lock tokens
- *   never reach errors or the tracing channel. It also overrides the private `initPromise`, for speed only.
- * - `Connection` passes a `WriteBatcher` as the `stream` argument of `sendCommand`, to save system calls.
+ *   never reach errors or the tracing channel.
  * - `ReplyOrder` wraps each command's `resolve` and `reject`, to catch a pub/sub message that is taken for a reply.
  * - `RedisWithAuthFallback` overrides `sendCommand`, changes the error of HELLO and sets `condition.protocol`, so that
  *   Redis 6.0 works with its default user disabled.
@@ -84,8 +83,8 @@ export interface ConnectionOwner {
 
 export interface RunOptions {
   /**
-   * The admission proof, which is appended to the arguments; null for none. It is separate because all masters of a
-   * round share the other arguments, which are then encoded only once.
+   * The admission proof, which is appended to the arguments; null for none. It is separate from them so that it can be
+   * replaced if it is outdated.
    */
   readonly proof: string | null;
   /** Whether the caller gives up after one timeout, even if the connection is kept for longer. */
@@ -302,7 +301,7 @@ export class Connection {
     return new MasterError(this.address, 'given-back', 'the attempt was withdrawn before this master ran it');
   }
 
-  /** Combines the scripts that follow in this tick into one socket write. */
+  /** Combines the scripts that follow in this tick into few socket writes. */
   startBatch(): void {
     this.#batcher.start(this.#redis.stream);
   }
@@ -340,9 +339,9 @@ export class Connection {
     // Batching would only delay a single caller. With many callers, even the first command of a tick is batched. The
     // server would otherwise answer it separately, which splits the callers into ever smaller batches.
     if (this.#hasManyCallers) this.startBatch();
-    const stream = this.#batcher.isBatching ? (this.#batcher as never) : undefined;
-    const reply = call.unmaskReply(this.#redis.sendCommand(call, stream) as Promise<unknown>);
-    return this.#track(reply, tracking);
+    const outcome = this.#track(call.unmaskReply(this.#redis.sendCommand(call) as Promise<unknown>), tracking);
+    this.#batcher.onCommand();
+    return outcome;
   }
 
   /** Starts the timeout of a command that was just sent, and converts its errors. */

@@ -1,16 +1,36 @@
+import { Writable } from 'node:stream';
 import { setImmediate as nextTick } from 'node:timers/promises';
 import { expect } from 'chai';
 import { useFakeTimers } from 'sinon';
 import { WriteBatcher } from '../../../../lib/master/connection/WriteBatcher';
 
 describe('WriteBatcher', () => {
+  let written: string[];
+  let socket: Writable;
+  let batcher: WriteBatcher;
+
+  beforeEach(() => {
+    written = [];
+    socket = new Writable({
+      writev(chunks, done) {
+        written.push(chunks.map(({ chunk }) => String(chunk)).join(''));
+        done();
+      },
+    });
+    batcher = new WriteBatcher(() => {});
+  });
+
+  function send(...commands: readonly string[]): void {
+    batcher.start(socket);
+    for (const command of commands) {
+      socket.write(command);
+      batcher.onCommand();
+    }
+  }
+
   it('writes the commands of one tick together, and records whether there were several', async () => {
-    const written: string[] = [];
-    const socket = { destroyed: false, write: (text: string) => written.push(text) };
-    const batcher = new WriteBatcher(() => {});
     const writeBatch = async (...commands: readonly string[]): Promise<boolean> => {
-      batcher.start(socket);
-      for (const command of commands) batcher.write(command);
+      send(...commands);
       await nextTick();
       return batcher.lastBatchHadSeveral;
     };
@@ -23,16 +43,20 @@ describe('WriteBatcher', () => {
     expect(written).to.eql(['ab', 'c', 'def']);
   });
 
+  it('writes the first parts of a large batch before the tick ends, so that the server can start on them', async () => {
+    const commands = Array.from({ length: 100 }, (_, index) => `${index} `);
+    send(...commands);
+    expect(written.length).to.be.within(2, 20);
+
+    await nextTick();
+    expect(written.join('')).to.equal(commands.join(''));
+  });
+
   it('writes a batch that was left open under fake timers, and then keeps working', async () => {
-    const written: string[] = [];
-    const socket = { destroyed: false, write: (text: string) => written.push(text) };
-    const batcher = new WriteBatcher(() => {});
     const clock = useFakeTimers();
-    batcher.start(socket);
-    batcher.write('a');
+    send('a');
     clock.restore();
-    batcher.start(socket);
-    batcher.write('b');
+    send('b');
     await nextTick();
 
     expect(written).to.eql(['a', 'b']);
