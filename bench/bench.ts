@@ -12,6 +12,7 @@ import { benchContention } from './contention';
 import { bareCommands } from './bareCommands';
 import { facade, redisSemaphore, redlockAlone } from './contenders';
 import { benchLeases } from './leases';
+import { benchNetwork } from './network';
 import { benchOutage } from './outage';
 import { reportPromises } from './promises';
 import { benchWaiters } from './waiters';
@@ -22,7 +23,7 @@ import { compared, inFlight, interleaved, sequential, type Contender, type Figur
 const LANES = 64;
 const BASELINE = 'redlock alone';
 
-const PARTS = ['pairs', 'outage', 'contention', 'waiters', 'leases', 'semaphores'];
+const PARTS = ['pairs', 'network', 'outage', 'contention', 'waiters', 'leases', 'semaphores'];
 /** The parts whose results appear in the chart. */
 const CHARTED = ['pairs', 'contention'];
 
@@ -31,6 +32,7 @@ async function main(): Promise<void> {
   if (beside !== null) return benchBeside(beside, rounds, seconds * 1000, only ?? '');
   const comparisons: Comparison[] = [];
   if (only === null || only === 'pairs') comparisons.push(...(await benchPairs(rounds)));
+  if (only === null || only === 'network') await benchNetwork(rounds);
   if (only === null || only === 'outage') await benchOutage();
   if (only === null || only === 'contention') comparisons.push(...(await benchContention(seconds * 1000)));
   if (only === null || only === 'waiters') await benchWaiters();

@@ -36,7 +36,7 @@ export async function openLock(
 }
 
 /** This library, through tryAcquireLock and releaseLock. */
-export async function facade(masters: readonly Master[], version = THIS_VERSION): Promise<Contender> {
+export async function facade(masters: readonly Endpoint[], version = THIS_VERSION): Promise<Contender> {
   const lock = await openLock(masters, version);
   return {
     name: 'this library',
@@ -49,7 +49,7 @@ export async function facade(masters: readonly Master[], version = THIS_VERSION)
 }
 
 /** The `redlock` package by itself, with one ioredis client per master. */
-export async function redlockAlone(masters: readonly Master[]): Promise<Contender> {
+export async function redlockAlone(masters: readonly Endpoint[]): Promise<Contender> {
   const clients = masters.map(({ host, port }) => new Redis({ host, port }));
   await Promise.all(clients.map((client) => client.ping()));
   // The cast is needed because redlock's types refer to an older ioredis.
