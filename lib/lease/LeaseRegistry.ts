@@ -3,6 +3,7 @@
 import { WakeableTimer } from '../time/WakeableTimer';
 import type { Lease } from './Lease';
 import type { LocalQueueEntry } from './LeaseRounds';
+import type { QuorumLease } from './QuorumLease';
 
 const MIN_SWEEP_SIZE = 1024;
 
@@ -12,23 +13,23 @@ const MIN_SWEEP_SIZE = 1024;
  */
 export class LeaseRegistry {
   /** Each lease with its entry in the local queue. An adopted lease has none. */
-  readonly #leases = new Map<Lease, Pick<LocalQueueEntry, 'leave'> | null>();
+  readonly #leases = new Map<QuorumLease, Pick<LocalQueueEntry, 'leave'> | null>();
   /** The leases of `acquireLock` and `tryAcquireLock`, which `releaseLock` finds by their key. */
   readonly #byKey = new Map<string, Lease>();
   #nextSweepSize = MIN_SWEEP_SIZE;
   readonly #emptyTimer = new WakeableTimer();
 
-  validLeases(): Lease[] {
+  validLeases(): QuorumLease[] {
     return [...this.#leases.keys()].filter((lease) => lease.isValid());
   }
 
   /** @param waiter the lease's local queue entry, which the sweep has to remove along with an expired lease */
-  add(lease: Lease, waiter: Pick<LocalQueueEntry, 'leave'> | null): void {
+  add(lease: QuorumLease, waiter: Pick<LocalQueueEntry, 'leave'> | null): void {
     if (this.#leases.size >= this.#nextSweepSize) this.#sweep();
     this.#leases.set(lease, waiter);
   }
 
-  remove(lease: Lease): void {
+  remove(lease: QuorumLease): void {
     this.#forget(lease);
     if (this.#leases.size === 0) this.#emptyTimer.wake('ready');
   }
@@ -64,7 +65,7 @@ export class LeaseRegistry {
     this.#nextSweepSize = Math.max(MIN_SWEEP_SIZE, 2 * this.#leases.size);
   }
 
-  #forget(lease: Lease): void {
+  #forget(lease: QuorumLease): void {
     this.#leases.delete(lease);
     for (const key of lease.keys) {
       if (this.#byKey.get(key) === lease) this.#byKey.delete(key);

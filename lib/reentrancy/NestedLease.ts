@@ -18,11 +18,8 @@ import { onLeaseEnd, abortOnRead, notifyLeaseEnd } from '../lease/leaseSignal';
 /**
  * A view of the leases that it re-enters, its *parents*. There are several if the call's keys were acquired separately.
  * It is valid while all of its parents are, extending it extends them, and releasing it leaves them untouched.
- *
- * Callers see it as a `Lease`. It lacks only the internal methods that a session calls on the leases that it has
- * registered.
  */
-export class NestedLease implements Omit<Lease, 'remainingMaxHoldMs' | 'close' | 'verify'> {
+export class NestedLease implements Lease {
   readonly #context: ContextLike;
   readonly #parents: readonly Lease[];
   readonly #controller = new AbortController();
@@ -76,14 +73,17 @@ export class NestedLease implements Omit<Lease, 'remainingMaxHoldMs' | 'close' |
     return Math.max(...this.#parents.map((parent) => parent.heldMs()));
   }
 
-  extend(ttl: number): Promise<void> & Promise<Lease> {
-    const extend = async (): Promise<NestedLease> => {
+  remainingMaxHoldMs(): number {
+    return Math.min(...this.#parents.map((parent) => parent.remainingMaxHoldMs()));
+  }
+
+  extend(ttl: number): Promise<void> & Promise<this> {
+    const extend = async (): Promise<this> => {
       checkTtl(this.#context, ttl);
       await this.renew(() => ttl);
       return this;
     };
-    // The type matches `Lease.extend`, whose result programs may also treat as a `Promise<void>`.
-    return extend() as unknown as Promise<void> & Promise<Lease>;
+    return extend() as Promise<void> & Promise<this>;
   }
 
   /** @param chooseTtl is called when each parent's extension starts, and returns the TTL to extend it to */
@@ -116,6 +116,10 @@ export class NestedLease implements Omit<Lease, 'remainingMaxHoldMs' | 'close' |
 
   watchExpiry(): void {
     for (const parent of this.#parents) parent.watchExpiry();
+  }
+
+  async verify(): Promise<void> {
+    await Promise.all(this.#parents.map((parent) => parent.verify()));
   }
 
   toJSON(): LeaseStatus {

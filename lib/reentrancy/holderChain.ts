@@ -17,8 +17,9 @@
 import { createMembership } from '../admission/membership';
 import type { ContextLike } from '../contract/Context';
 import { enclosingLeaseLostError } from '../contract/errors';
-import { Lease } from '../lease/Lease';
+import type { Lease } from '../lease/Lease';
 import type { HolderChain, LockNamespace } from '../lease/LeasePolicy';
+import { QuorumLease } from '../lease/QuorumLease';
 import { EXCLUSIVE, haveSameKeys, type LockKind, READER } from '../protocol/lockKinds';
 import { NestedLease } from './NestedLease';
 
@@ -39,7 +40,7 @@ const nestedLinks = new WeakMap<Lease, HolderChain>();
 
 /** @returns null if the argument is not a lease of this library */
 export function holderChainOf(lease: Lease): HolderChain | null {
-  return nestedLinks.get(lease) ?? (Lease.holderOf(lease) as HolderChain | null);
+  return nestedLinks.get(lease) ?? QuorumLease.holderOf(lease);
 }
 
 /**
@@ -110,7 +111,7 @@ export function reenter(
   const fencingToken = otherTokens.length === 0 ? firstToken : null;
   if (fencing && fencingToken === null) return null;
 
-  const lease = new NestedLease(context, keys, fencingToken, parents) as unknown as Lease;
+  const lease = new NestedLease(context, keys, fencingToken, parents);
   nestedLinks.set(lease, {
     lease,
     session,

@@ -2,7 +2,7 @@
  * Bugs that are injected on purpose, to prove that the simulation's checks can fail. Each comes with a short schedule
  * that must violate a guarantee with the bug, and must not without it.
  */
-import { Lease } from '../../lib/lease/Lease';
+import { QuorumLease } from '../../lib/lease/QuorumLease';
 import { Connection } from '../../lib/master/connection/Connection';
 import { Master } from '../../lib/master/Master';
 import { ROUTING_KEY } from '../../lib/protocol/constants';
@@ -216,8 +216,8 @@ export const DELIBERATE_FAULTS: readonly DeliberateFault[] = [
       { afterMs: 6500, kind: 'end-faults', master: 0 },
     ],
     inject: () => {
-      const renew = methodOf(Lease.prototype, 'renew');
-      return replace(Lease.prototype, 'renew', function (this: Lease, ttlOf) {
+      const renew = methodOf(QuorumLease.prototype, 'renew');
+      return replace(QuorumLease.prototype, 'renew', function (this: QuorumLease, ttlOf) {
         return renew.call(this, ttlOf).catch(() => new Promise(() => {}));
       });
     },

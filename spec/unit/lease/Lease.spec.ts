@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { LocalQueues } from '../../../lib/acquire/LocalQueues';
-import { Lease } from '../../../lib/lease/Lease';
+import { QuorumLease } from '../../../lib/lease/QuorumLease';
 import { type ReleaseOutcome, LazyReleaseOutcome } from '../../../lib/lease/leaseData';
 import { LeaseRounds, type LeaseSession } from '../../../lib/lease/LeaseRounds';
 import { Renewer } from '../../../lib/lease/Renewer';
@@ -37,7 +37,7 @@ class FakeRounds extends LeaseRounds {
     );
   }
 
-  override extend(_lease: Lease, _quorumLock: QuorumLock, ttlMs: number): Promise<ExtendResult> {
+  override extend(_lease: QuorumLease, _quorumLock: QuorumLock, ttlMs: number): Promise<ExtendResult> {
     this.calls.push(`extend ${ttlMs}`);
     const stopwatch = new Stopwatch(systemClock);
     return new Promise((resolve) => {
@@ -87,7 +87,7 @@ const codeOf = (promise: Promise<unknown>): Promise<unknown> =>
 describe('A lease', () => {
   let clock: SinonFakeTimers;
   let rounds: FakeRounds;
-  let lease: Lease;
+  let lease: QuorumLease;
   let validity: Validity;
 
   beforeEach(() => {
@@ -95,7 +95,7 @@ describe('A lease', () => {
     rounds = new FakeRounds();
     const quorumLock = new QuorumLock(['key'], TOKEN, [], TTL_MS, 1, 'held');
     validity = { stopwatch: new Stopwatch(systemClock), ttlMs: TTL_MS, validityMs: 988 };
-    lease = new Lease(['key'], { quorumLock, validity, fencingToken: null }, rounds);
+    lease = new QuorumLease(['key'], { quorumLock, validity, fencingToken: null }, rounds);
   });
   afterEach(() => {
     clock.restore();
@@ -104,14 +104,14 @@ describe('A lease', () => {
   it('is valid for its TTL minus the clock drift', () => {
     expect(lease.remaining()).to.equal(988);
     clock.tick(900);
-    expect(lease).to.satisfy((subject: Lease) => subject.isValid() && subject.remaining() === 88);
+    expect(lease).to.satisfy((subject: QuorumLease) => subject.isValid() && subject.remaining() === 88);
     clock.tick(88);
-    expect(lease).to.satisfy((subject: Lease) => !subject.isValid() && subject.remaining() === 0);
+    expect(lease).to.satisfy((subject: QuorumLease) => !subject.isValid() && subject.remaining() === 0);
   });
 
   it('does not outlast its maxHold, even if the process stalls before an extension is sent', async () => {
     const maxHoldMs = 1500;
-    lease = new Lease(
+    lease = new QuorumLease(
       ['key'],
       { quorumLock: new QuorumLock(['key'], TOKEN, [], TTL_MS, 1, 'held'), validity, fencingToken: null },
       rounds,
@@ -239,7 +239,7 @@ describe('A lease', () => {
 
     it('ignores a reply that arrives after a release or a hand-over', async () => {
       for (const end of [() => lease.release(), () => lease.handOver()]) {
-        lease = new Lease(
+        lease = new QuorumLease(
           ['key'],
           { quorumLock: new QuorumLock(['key'], TOKEN, [], TTL_MS, 1, 'held'), validity, fencingToken: null },
           rounds,
@@ -517,7 +517,7 @@ describe('A lease', () => {
       ] as const) {
         const quorumLock = new QuorumLock(['key'], TOKEN, ['previous'], TTL_MS, 1, 'held');
         const adopted = { stopwatch: new Stopwatch(systemClock), ttlMs: TTL_MS, validityMs: 988 };
-        lease = new Lease(['key'], { quorumLock, validity: adopted, fencingToken: null }, rounds);
+        lease = new QuorumLease(['key'], { quorumLock, validity: adopted, fencingToken: null }, rounds);
         for (const ms of [900, 900, heldMs - 1800]) {
           void lease.extend(TTL_MS);
           await flushPromises();
@@ -531,7 +531,7 @@ describe('A lease', () => {
 
     it('returns at most the 100 most recent previous tokens', () => {
       const formerTokens = Array.from({ length: 1000 }, (_, index) => `previous ${index}`);
-      lease = new Lease(
+      lease = new QuorumLease(
         ['key'],
         { quorumLock: new QuorumLock(['key'], TOKEN, formerTokens, TTL_MS, 1, 'held'), validity, fencingToken: null },
         rounds,

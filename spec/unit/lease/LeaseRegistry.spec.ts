@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { Lease } from '../../../lib/lease/Lease';
+import type { QuorumLease } from '../../../lib/lease/QuorumLease';
 import { LeaseRegistry } from '../../../lib/lease/LeaseRegistry';
 
 /** One more than the size at which the registry first sweeps out expired leases. */
@@ -16,7 +16,7 @@ class FakeHolder {
 
   isValid = (): boolean => this.isHeld;
   leave = (): void => void (this.hasLeft = true);
-  asLease = (): Lease => this as unknown as Lease;
+  asLease = (): QuorumLease => this as unknown as QuorumLease;
 }
 
 describe('LeaseRegistry', () => {

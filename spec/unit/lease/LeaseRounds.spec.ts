@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { useFakeTimers } from 'sinon';
 import type { LocalWaiter } from '../../../lib/acquire/LocalQueue';
 import { LocalQueues } from '../../../lib/acquire/LocalQueues';
-import { Lease } from '../../../lib/lease/Lease';
+import { QuorumLease } from '../../../lib/lease/QuorumLease';
 import { LeaseRounds, type HeldLock, type LeaseSession } from '../../../lib/lease/LeaseRounds';
 import { Renewer } from '../../../lib/lease/Renewer';
 import { MasterError } from '../../../lib/master/errors';
@@ -88,10 +88,14 @@ describe('Concurrent calls on many leases', () => {
     } as unknown as LeaseSession;
   });
 
-  const leaseFor = (ttlMs: number): Lease => {
+  const leaseFor = (ttlMs: number): QuorumLease => {
     const validity = { stopwatch: new Stopwatch(systemClock), ttlMs, validityMs: ttlMs };
     const quorumLock = new QuorumLock(['key'], 'token', [], ttlMs, 1, 'held');
-    return new Lease(['key'], { quorumLock, validity, fencingToken: null }, new LeaseRounds(session, '123', null));
+    return new QuorumLease(
+      ['key'],
+      { quorumLock, validity, fencingToken: null },
+      new LeaseRounds(session, '123', null),
+    );
   };
 
   /** Completes rounds as they are sent, until all of the calls have resolved. */
@@ -165,7 +169,7 @@ describe("The entry of this process in the masters' wait queues", () => {
     const queues = new LocalQueues();
     const [waiter] = [queues.join(['key']), queues.join(['key'])];
     prepare(waiter);
-    const lease = { keys: ['key'], heldMs: () => 0 } as unknown as Lease;
+    const lease = { keys: ['key'], heldMs: () => 0 } as unknown as QuorumLease;
     await new LeaseRounds(session, '123', waiter).release(lease, toHeldLock(quorumLock));
     return sentAction;
   }
@@ -192,7 +196,7 @@ describe('A release with keepFor that the masters have not confirmed', () => {
       };
       const leaseRounds = new LeaseRounds(session as unknown as LeaseSession, '123', null);
       await leaseRounds.retain(
-        { keys: ['key'] } as unknown as Lease,
+        { keys: ['key'] } as unknown as QuorumLease,
         toHeldLock(new QuorumLock(['key'], 'token', [], 1000, 1, 'held')),
         3_600_000,
         3_600_000,

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { LocalQueues } from '../../../lib/acquire/LocalQueues';
-import { Lease } from '../../../lib/lease/Lease';
+import { QuorumLease } from '../../../lib/lease/QuorumLease';
 import { LeaseRounds, type LeaseSession } from '../../../lib/lease/LeaseRounds';
 import type { Master } from '../../../lib/master/Master';
 import type { ExtendResult, GrantedAttempt, Validity } from '../../../lib/quorum/QuorumLock';
@@ -292,7 +292,7 @@ describe('An extension', () => {
   });
 
   /** The lease of a grant. It repairs masters after an extension without a quorum, because only it knows its validity. */
-  function leaseOf({ quorumLock, validity }: GrantedAttempt): Lease {
+  function leaseOf({ quorumLock, validity }: GrantedAttempt): QuorumLease {
     const session = {
       ...{
         masterSet: { masters, rounds, labelOf: String },
@@ -303,7 +303,7 @@ describe('An extension', () => {
       renewer: { has: () => false, isBehindWith: () => false },
       validityMs: (_: unknown, ttlMs: number) => rounds.validityMs(ttlMs),
     } as unknown as LeaseSession;
-    return new Lease(['key'], { quorumLock, validity, fencingToken: null }, new LeaseRounds(session, null, null));
+    return new QuorumLease(['key'], { quorumLock, validity, fencingToken: null }, new LeaseRounds(session, null, null));
   }
 
   for (const states of sequencesOf(['holds', 'gone', 'another', 'unavailable'] as const, 3)) {
@@ -327,7 +327,7 @@ describe('An extension', () => {
 
   for (const [how, end] of [
     ['expired', (): unknown => (nowMs += TTL_MS)],
-    ['been released', (lease: Lease): unknown => lease.release()],
+    ['been released', (lease: QuorumLease): unknown => lease.release()],
   ] as const) {
     it(`without a quorum repairs nothing if its lease has ${how} during the round`, async () => {
       const lease = leaseOf(await grantBy(3));
