@@ -31,7 +31,7 @@ export interface WaitingCaller {
 interface QueuedWaiter {
   readonly waiterId: string;
   readonly startedMs: number;
-  readonly heartbeatExpiryMs: number;
+  readonly keepaliveExpiryMs: number;
 }
 
 export class MemoryQueues {
@@ -57,7 +57,7 @@ export class MemoryQueues {
   enqueue(key: string, { waiterId, startedMs, queueTtlMs }: WaitingCaller): number {
     const lockName = lockNameOf(key);
     const queue = this.#queues.get(lockName) ?? new Map<string, QueuedWaiter>();
-    queue.set(waiterId, { waiterId, startedMs, heartbeatExpiryMs: performance.now() + queueTtlMs });
+    queue.set(waiterId, { waiterId, startedMs, keepaliveExpiryMs: performance.now() + queueTtlMs });
     this.#queues.set(lockName, queue);
 
     const waiterIds = this.waitersOf(lockName).map((waiter) => waiter.waiterId);
@@ -94,10 +94,10 @@ export class MemoryQueues {
   yieldToEarlierWaiter(key: string, caller: WaitingCaller, isPermit: boolean): boolean {
     const nowMs = performance.now();
     const head = this.waitersOf(lockNameOf(key)).slice(0, MAX_EARLIER_WAITERS);
-    for (const [position, { waiterId, startedMs, heartbeatExpiryMs }] of head.entries()) {
+    for (const [position, { waiterId, startedMs, keepaliveExpiryMs }] of head.entries()) {
       if (waiterId === caller.waiterId || startedMs > caller.startedMs) return false;
       if (isPermitWaiter(waiterId) !== isPermit) return false;
-      if (!this.#isSubscribed(waiterId) || heartbeatExpiryMs <= nowMs) continue;
+      if (!this.#isSubscribed(waiterId) || keepaliveExpiryMs <= nowMs) continue;
       for (const unresponsive of head.slice(0, position)) this.dequeue(key, unresponsive.waiterId);
       this.reserveForNextWaiter(key);
       return true;
@@ -108,9 +108,9 @@ export class MemoryQueues {
   /** For how many more ms the first live writer ahead of a reader counts as alive, or 0 if there is none. */
   earlierWriterAliveMs(key: string, readerId: string | undefined): number {
     const head = this.waitersOf(lockNameOf(key)).slice(0, MAX_WAITERS_SEARCHED_FOR_WRITER);
-    for (const { waiterId, heartbeatExpiryMs } of head) {
+    for (const { waiterId, keepaliveExpiryMs } of head) {
       if (waiterId === readerId) return 0;
-      const aliveMs = isWriterWaiter(waiterId) ? Math.ceil(heartbeatExpiryMs - performance.now()) : 0;
+      const aliveMs = isWriterWaiter(waiterId) ? Math.ceil(keepaliveExpiryMs - performance.now()) : 0;
       if (aliveMs > 0) return aliveMs;
     }
     return 0;

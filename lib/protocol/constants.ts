@@ -20,7 +20,7 @@ export const QUEUE_PREFIX = 'redlock:waiting:';
  * Begins the names of the reader index and of tombstones. Auxiliary keys repeat {@link QUEUE_PREFIX}, because one ACL
  * pattern then covers them all, and because no user's key may begin with it. Each number of repetitions is a namespace:
  *
- * 1. wait queues, waiter heartbeats, and the hint that a semaphore has no free permit
+ * 1. wait queues, keepalives, and the hint that a semaphore has no free permit
  * 2. the hints about released permits
  * 3. tombstones, and the expiries of a reader index
  * 4. the offsets of a reader index
@@ -107,10 +107,10 @@ export const RESERVED_PREFIX = 'next:';
 export const INSTANCE_ID_LENGTH = 12;
 
 /**
- * Begins the id of an instance whose waiters send heartbeats. The instances of early releases lack it. A waiter
- * heartbeat is an expiring key (see `lua/lib/queueKeys.lua`), and is unrelated to the heartbeats in the guard record.
+ * Begins the id of an instance whose waiters send keepalives. The instances of early releases lack it. A waiter
+ * keepalive is an expiring key (see `lua/lib/queueKeys.lua`).
  */
-export const HEARTBEAT_PREFIX = '+';
+export const KEEPALIVE_PREFIX = '+';
 
 /** Follows the instance id in the waiter id of a reader. */
 export const READER_WAITER = '~';
@@ -189,12 +189,12 @@ export const PERMIT_FINGERPRINT_LENGTH = 4;
 export const RESERVATION_MS = 250;
 
 /**
- * A waiter whose heartbeat has at most this TTL needs no runner-up message. The TTL is the waiter's longest retry delay
+ * A waiter whose keepalive has at most this TTL needs no runner-up message. The TTL is the waiter's longest retry delay
  * plus 1 s, so that waiter retries within 0.5 s anyway, which is not much later than a reservation expires.
  */
-export const SHORT_HEARTBEAT_MS = 1_500;
+export const SHORT_KEEPALIVE_MS = 1_500;
 
-/** How long a caller defers to a waiter that sends no heartbeats. */
+/** How long a caller defers to a waiter that sends no keepalives. */
 export const LEGACY_WAITER_GRACE_MS = 10_000;
 
 /** From this position on, a waiter removes its predecessor from the queue if the predecessor is not subscribed. */

@@ -52,7 +52,7 @@ if freeCount == #KEYS and mustYield == '1' then
     local permitAt = string.find(key, ' redlock:place:', 1, true)
     return 'redlock:waiting:' .. (permitAt and string.sub(key, 1, permitAt - 1) or key)
   end
-  local function heartbeatKey(key, waiterId)
+  local function keepaliveKey(key, waiterId)
     return queueKey(key) .. ' ' .. waiterId
   end
   local function yieldToEarlierWaiter(key, waiterId, waitedMs, isPermit)
@@ -75,13 +75,13 @@ if freeCount == #KEYS and mustYield == '1' then
       if string.sub(waiterId, 1, 1) ~= '+' then
         return isSubscribed(waiterId) and 10000 - tonumber(callerWaitedMs or 0) or 0
       end
-      local heartbeat = redis.pcall('get', heartbeatKey(key, waiterId))
-      local isAlive = heartbeat == '' or heartbeat and isSubscribed(waiterId)
-      return isAlive and redis.pcall('pttl', heartbeatKey(key, waiterId)) or 0
+      local keepalive = redis.pcall('get', keepaliveKey(key, waiterId))
+      local isAlive = keepalive == '' or keepalive and isSubscribed(waiterId)
+      return isAlive and redis.pcall('pttl', keepaliveKey(key, waiterId)) or 0
     end
     local function dequeue(key, waiterId)
       redis.pcall('zrem', queueKey(key), waiterId)
-      redis.pcall('del', heartbeatKey(key, waiterId))
+      redis.pcall('del', keepaliveKey(key, waiterId))
     end
     local function notify(waiterId, key, prefix)
       if not isSubscribed(waiterId) then return false end
@@ -99,8 +99,8 @@ if freeCount == #KEYS and mustYield == '1' then
         if delivered then
           redis.pcall('set', key, 'next:' .. waiterId, 'PX', 250, 'NX')
           local runnerUp = redis.pcall('zrange', queueKey(key), 0, 0)[1]
-          local heartbeatTtlMs = runnerUp and tonumber(redis.pcall('get', heartbeatKey(key, runnerUp)) or '')
-          if heartbeatTtlMs and heartbeatTtlMs > 1500 then notify(runnerUp, key, '!') end
+          local keepaliveTtlMs = runnerUp and tonumber(redis.pcall('get', keepaliveKey(key, runnerUp)) or '')
+          if keepaliveTtlMs and keepaliveTtlMs > 1500 then notify(runnerUp, key, '!') end
           return
         end
       end
@@ -141,7 +141,7 @@ if freeCount == #KEYS and mustYield == '1' then
         local isNewQueue = currentTtlMs == -2
         if isNewQueue then redis.pcall('pexpire', queue, queueTtlMs) end
         local subscribed = isSubscribed(waiterId)
-        redis.pcall('set', heartbeatKey(key, waiterId), subscribed and queueTtlMs or '', 'PX', queueTtlMs)
+        redis.pcall('set', keepaliveKey(key, waiterId), subscribed and queueTtlMs or '', 'PX', queueTtlMs)
         local position = redis.pcall('zrank', queue, waiterId)
         if type(position) ~= 'number' then return -1 end
         if position >= 100 then
@@ -203,12 +203,12 @@ if heldCount == 0 or isOurs then
         local permitAt = string.find(key, ' redlock:place:', 1, true)
         return 'redlock:waiting:' .. (permitAt and string.sub(key, 1, permitAt - 1) or key)
       end
-      local function heartbeatKey(key, waiterId)
+      local function keepaliveKey(key, waiterId)
         return queueKey(key) .. ' ' .. waiterId
       end
       local function dequeue(key, waiterId)
         redis.pcall('zrem', queueKey(key), waiterId)
-        redis.pcall('del', heartbeatKey(key, waiterId))
+        redis.pcall('del', keepaliveKey(key, waiterId))
       end
       for _, key in ipairs(keys) do dequeue(key, waiterId) end
     end
@@ -370,7 +370,7 @@ if waiterId then
     local permitAt = string.find(key, ' redlock:place:', 1, true)
     return 'redlock:waiting:' .. (permitAt and string.sub(key, 1, permitAt - 1) or key)
   end
-  local function heartbeatKey(key, waiterId)
+  local function keepaliveKey(key, waiterId)
     return queueKey(key) .. ' ' .. waiterId
   end
   local function channelName(waiterId)
@@ -395,7 +395,7 @@ if waiterId then
     local isNewQueue = currentTtlMs == -2
     if isNewQueue then redis.pcall('pexpire', queue, queueTtlMs) end
     local subscribed = isSubscribed(waiterId)
-    redis.pcall('set', heartbeatKey(key, waiterId), subscribed and queueTtlMs or '', 'PX', queueTtlMs)
+    redis.pcall('set', keepaliveKey(key, waiterId), subscribed and queueTtlMs or '', 'PX', queueTtlMs)
     local position = redis.pcall('zrank', queue, waiterId)
     if type(position) ~= 'number' then return -1 end
     if position >= 100 then
@@ -410,7 +410,7 @@ if waiterId then
   end
   local function dequeue(key, waiterId)
     redis.pcall('zrem', queueKey(key), waiterId)
-    redis.pcall('del', heartbeatKey(key, waiterId))
+    redis.pcall('del', keepaliveKey(key, waiterId))
   end
   local function notify(waiterId, key, prefix)
     if not isSubscribed(waiterId) then return false end
@@ -428,8 +428,8 @@ if waiterId then
       if delivered then
         redis.pcall('set', key, 'next:' .. waiterId, 'PX', 250, 'NX')
         local runnerUp = redis.pcall('zrange', queueKey(key), 0, 0)[1]
-        local heartbeatTtlMs = runnerUp and tonumber(redis.pcall('get', heartbeatKey(key, runnerUp)) or '')
-        if heartbeatTtlMs and heartbeatTtlMs > 1500 then notify(runnerUp, key, '!') end
+        local keepaliveTtlMs = runnerUp and tonumber(redis.pcall('get', keepaliveKey(key, runnerUp)) or '')
+        if keepaliveTtlMs and keepaliveTtlMs > 1500 then notify(runnerUp, key, '!') end
         return
       end
     end
@@ -501,7 +501,7 @@ if not value and mustYield == '1' then
     local permitAt = string.find(key, ' redlock:place:', 1, true)
     return 'redlock:waiting:' .. (permitAt and string.sub(key, 1, permitAt - 1) or key)
   end
-  local function heartbeatKey(key, waiterId)
+  local function keepaliveKey(key, waiterId)
     return queueKey(key) .. ' ' .. waiterId
   end
   local function yieldToEarlierWaiter(key, waiterId, waitedMs, isPermit)
@@ -524,13 +524,13 @@ if not value and mustYield == '1' then
       if string.sub(waiterId, 1, 1) ~= '+' then
         return isSubscribed(waiterId) and 10000 - tonumber(callerWaitedMs or 0) or 0
       end
-      local heartbeat = redis.pcall('get', heartbeatKey(key, waiterId))
-      local isAlive = heartbeat == '' or heartbeat and isSubscribed(waiterId)
-      return isAlive and redis.pcall('pttl', heartbeatKey(key, waiterId)) or 0
+      local keepalive = redis.pcall('get', keepaliveKey(key, waiterId))
+      local isAlive = keepalive == '' or keepalive and isSubscribed(waiterId)
+      return isAlive and redis.pcall('pttl', keepaliveKey(key, waiterId)) or 0
     end
     local function dequeue(key, waiterId)
       redis.pcall('zrem', queueKey(key), waiterId)
-      redis.pcall('del', heartbeatKey(key, waiterId))
+      redis.pcall('del', keepaliveKey(key, waiterId))
     end
     local function notify(waiterId, key, prefix)
       if not isSubscribed(waiterId) then return false end
@@ -548,8 +548,8 @@ if not value and mustYield == '1' then
         if delivered then
           redis.pcall('set', key, 'next:' .. waiterId, 'PX', 250, 'NX')
           local runnerUp = redis.pcall('zrange', queueKey(key), 0, 0)[1]
-          local heartbeatTtlMs = runnerUp and tonumber(redis.pcall('get', heartbeatKey(key, runnerUp)) or '')
-          if heartbeatTtlMs and heartbeatTtlMs > 1500 then notify(runnerUp, key, '!') end
+          local keepaliveTtlMs = runnerUp and tonumber(redis.pcall('get', keepaliveKey(key, runnerUp)) or '')
+          if keepaliveTtlMs and keepaliveTtlMs > 1500 then notify(runnerUp, key, '!') end
           return
         end
       end
@@ -589,7 +589,7 @@ if not value and mustYield == '1' then
       local isNewQueue = currentTtlMs == -2
       if isNewQueue then redis.pcall('pexpire', queue, queueTtlMs) end
       local subscribed = isSubscribed(waiterId)
-      redis.pcall('set', heartbeatKey(key, waiterId), subscribed and queueTtlMs or '', 'PX', queueTtlMs)
+      redis.pcall('set', keepaliveKey(key, waiterId), subscribed and queueTtlMs or '', 'PX', queueTtlMs)
       local position = redis.pcall('zrank', queue, waiterId)
       if type(position) ~= 'number' then return -1 end
       if position >= 100 then
@@ -648,12 +648,12 @@ if not value or isOurs or isReservedForUs then
         local permitAt = string.find(key, ' redlock:place:', 1, true)
         return 'redlock:waiting:' .. (permitAt and string.sub(key, 1, permitAt - 1) or key)
       end
-      local function heartbeatKey(key, waiterId)
+      local function keepaliveKey(key, waiterId)
         return queueKey(key) .. ' ' .. waiterId
       end
       local function dequeue(key, waiterId)
         redis.pcall('zrem', queueKey(key), waiterId)
-        redis.pcall('del', heartbeatKey(key, waiterId))
+        redis.pcall('del', keepaliveKey(key, waiterId))
       end
       for _, key in ipairs(keys) do dequeue(key, waiterId) end
     end
@@ -800,7 +800,7 @@ if waiterId then
     local permitAt = string.find(key, ' redlock:place:', 1, true)
     return 'redlock:waiting:' .. (permitAt and string.sub(key, 1, permitAt - 1) or key)
   end
-  local function heartbeatKey(key, waiterId)
+  local function keepaliveKey(key, waiterId)
     return queueKey(key) .. ' ' .. waiterId
   end
   local function channelName(waiterId)
@@ -825,7 +825,7 @@ if waiterId then
     local isNewQueue = currentTtlMs == -2
     if isNewQueue then redis.pcall('pexpire', queue, queueTtlMs) end
     local subscribed = isSubscribed(waiterId)
-    redis.pcall('set', heartbeatKey(key, waiterId), subscribed and queueTtlMs or '', 'PX', queueTtlMs)
+    redis.pcall('set', keepaliveKey(key, waiterId), subscribed and queueTtlMs or '', 'PX', queueTtlMs)
     local position = redis.pcall('zrank', queue, waiterId)
     if type(position) ~= 'number' then return -1 end
     if position >= 100 then
@@ -886,7 +886,7 @@ if not value and mustYield == '1' then
     local permitAt = string.find(key, ' redlock:place:', 1, true)
     return 'redlock:waiting:' .. (permitAt and string.sub(key, 1, permitAt - 1) or key)
   end
-  local function heartbeatKey(key, waiterId)
+  local function keepaliveKey(key, waiterId)
     return queueKey(key) .. ' ' .. waiterId
   end
   local function yieldToEarlierWaiter(key, waiterId, waitedMs, isPermit)
@@ -909,13 +909,13 @@ if not value and mustYield == '1' then
       if string.sub(waiterId, 1, 1) ~= '+' then
         return isSubscribed(waiterId) and 10000 - tonumber(callerWaitedMs or 0) or 0
       end
-      local heartbeat = redis.pcall('get', heartbeatKey(key, waiterId))
-      local isAlive = heartbeat == '' or heartbeat and isSubscribed(waiterId)
-      return isAlive and redis.pcall('pttl', heartbeatKey(key, waiterId)) or 0
+      local keepalive = redis.pcall('get', keepaliveKey(key, waiterId))
+      local isAlive = keepalive == '' or keepalive and isSubscribed(waiterId)
+      return isAlive and redis.pcall('pttl', keepaliveKey(key, waiterId)) or 0
     end
     local function dequeue(key, waiterId)
       redis.pcall('zrem', queueKey(key), waiterId)
-      redis.pcall('del', heartbeatKey(key, waiterId))
+      redis.pcall('del', keepaliveKey(key, waiterId))
     end
     local function notify(waiterId, key, prefix)
       if not isSubscribed(waiterId) then return false end
@@ -933,8 +933,8 @@ if not value and mustYield == '1' then
         if delivered then
           redis.pcall('set', key, 'next:' .. waiterId, 'PX', 250, 'NX')
           local runnerUp = redis.pcall('zrange', queueKey(key), 0, 0)[1]
-          local heartbeatTtlMs = runnerUp and tonumber(redis.pcall('get', heartbeatKey(key, runnerUp)) or '')
-          if heartbeatTtlMs and heartbeatTtlMs > 1500 then notify(runnerUp, key, '!') end
+          local keepaliveTtlMs = runnerUp and tonumber(redis.pcall('get', keepaliveKey(key, runnerUp)) or '')
+          if keepaliveTtlMs and keepaliveTtlMs > 1500 then notify(runnerUp, key, '!') end
           return
         end
       end
@@ -1015,12 +1015,12 @@ if not value and not hasYielded or isOurs or isReservedForUs then
         local permitAt = string.find(key, ' redlock:place:', 1, true)
         return 'redlock:waiting:' .. (permitAt and string.sub(key, 1, permitAt - 1) or key)
       end
-      local function heartbeatKey(key, waiterId)
+      local function keepaliveKey(key, waiterId)
         return queueKey(key) .. ' ' .. waiterId
       end
       local function dequeue(key, waiterId)
         redis.pcall('zrem', queueKey(key), waiterId)
-        redis.pcall('del', heartbeatKey(key, waiterId))
+        redis.pcall('del', keepaliveKey(key, waiterId))
       end
       for _, key in ipairs(keys) do dequeue(key, waiterId) end
     end
@@ -1279,7 +1279,7 @@ if waiterId then
     local permitAt = string.find(key, ' redlock:place:', 1, true)
     return 'redlock:waiting:' .. (permitAt and string.sub(key, 1, permitAt - 1) or key)
   end
-  local function heartbeatKey(key, waiterId)
+  local function keepaliveKey(key, waiterId)
     return queueKey(key) .. ' ' .. waiterId
   end
   local function channelName(waiterId)
@@ -1304,7 +1304,7 @@ if waiterId then
     local isNewQueue = currentTtlMs == -2
     if isNewQueue then redis.pcall('pexpire', queue, queueTtlMs) end
     local subscribed = isSubscribed(waiterId)
-    redis.pcall('set', heartbeatKey(key, waiterId), subscribed and queueTtlMs or '', 'PX', queueTtlMs)
+    redis.pcall('set', keepaliveKey(key, waiterId), subscribed and queueTtlMs or '', 'PX', queueTtlMs)
     local position = redis.pcall('zrank', queue, waiterId)
     if type(position) ~= 'number' then return -1 end
     if position >= 100 then
@@ -1549,7 +1549,7 @@ local function queueKey(key)
   local permitAt = string.find(key, ' redlock:place:', 1, true)
   return 'redlock:waiting:' .. (permitAt and string.sub(key, 1, permitAt - 1) or key)
 end
-local function heartbeatKey(key, waiterId)
+local function keepaliveKey(key, waiterId)
   return queueKey(key) .. ' ' .. waiterId
 end
 local key = KEYS[1]
@@ -1591,9 +1591,9 @@ if not isReservedForUs and isRepair ~= '1' and redis.pcall('exists', queueKey(ke
     if string.sub(waiterId, 1, 1) ~= '+' then
       return isSubscribed(waiterId) and 10000 - tonumber(callerWaitedMs or 0) or 0
     end
-    local heartbeat = redis.pcall('get', heartbeatKey(key, waiterId))
-    local isAlive = heartbeat == '' or heartbeat and isSubscribed(waiterId)
-    return isAlive and redis.pcall('pttl', heartbeatKey(key, waiterId)) or 0
+    local keepalive = redis.pcall('get', keepaliveKey(key, waiterId))
+    local isAlive = keepalive == '' or keepalive and isSubscribed(waiterId)
+    return isAlive and redis.pcall('pttl', keepaliveKey(key, waiterId)) or 0
   end
   local function earlierWriterAliveMs(key, waiterId, waitedMs)
     local from, batchSize = 0, 4
@@ -1636,7 +1636,7 @@ if waiterId and (not others.areReaders or writerAliveMs > 0) then
     local isNewQueue = currentTtlMs == -2
     if isNewQueue then redis.pcall('pexpire', queue, queueTtlMs) end
     local subscribed = isSubscribed(waiterId)
-    redis.pcall('set', heartbeatKey(key, waiterId), subscribed and queueTtlMs or '', 'PX', queueTtlMs)
+    redis.pcall('set', keepaliveKey(key, waiterId), subscribed and queueTtlMs or '', 'PX', queueTtlMs)
     local position = redis.pcall('zrank', queue, waiterId)
     if type(position) ~= 'number' then return -1 end
     if position >= 100 then
@@ -1662,9 +1662,9 @@ if waiterId and (not others.areReaders or writerAliveMs > 0) then
     if string.sub(waiterId, 1, 1) ~= '+' then
       return isSubscribed(waiterId) and 10000 - tonumber(callerWaitedMs or 0) or 0
     end
-    local heartbeat = redis.pcall('get', heartbeatKey(key, waiterId))
-    local isAlive = heartbeat == '' or heartbeat and isSubscribed(waiterId)
-    return isAlive and redis.pcall('pttl', heartbeatKey(key, waiterId)) or 0
+    local keepalive = redis.pcall('get', keepaliveKey(key, waiterId))
+    local isAlive = keepalive == '' or keepalive and isSubscribed(waiterId)
+    return isAlive and redis.pcall('pttl', keepaliveKey(key, waiterId)) or 0
   end
   local function earlierWriterAliveMs(key, waiterId, waitedMs)
     local from, batchSize = 0, 4
@@ -1705,7 +1705,7 @@ if others.areReaders and (isOurs or others.count < 1000 and writerAliveMs == 0) 
   if waiterId then
     local function dequeue(key, waiterId)
       redis.pcall('zrem', queueKey(key), waiterId)
-      redis.pcall('del', heartbeatKey(key, waiterId))
+      redis.pcall('del', keepaliveKey(key, waiterId))
     end
     local function channelName(waiterId)
       return 'redlock:free:' .. string.sub(waiterId, 1, 12)
@@ -2096,7 +2096,7 @@ local function queueKey(key)
   local permitAt = string.find(key, ' redlock:place:', 1, true)
   return 'redlock:waiting:' .. (permitAt and string.sub(key, 1, permitAt - 1) or key)
 end
-local function heartbeatKey(key, waiterId)
+local function keepaliveKey(key, waiterId)
   return queueKey(key) .. ' ' .. waiterId
 end
 local function channelName(waiterId)
@@ -2122,8 +2122,8 @@ local function reserveForNextWaiter(key)
     if delivered then
       redis.pcall('set', key, 'next:' .. waiterId, 'PX', 250, 'NX')
       local runnerUp = redis.pcall('zrange', queueKey(key), 0, 0)[1]
-      local heartbeatTtlMs = runnerUp and tonumber(redis.pcall('get', heartbeatKey(key, runnerUp)) or '')
-      if heartbeatTtlMs and heartbeatTtlMs > 1500 then notify(runnerUp, key, '!') end
+      local keepaliveTtlMs = runnerUp and tonumber(redis.pcall('get', keepaliveKey(key, runnerUp)) or '')
+      if keepaliveTtlMs and keepaliveTtlMs > 1500 then notify(runnerUp, key, '!') end
       return
     end
   end
@@ -2524,12 +2524,12 @@ local function queueKey(key)
   local permitAt = string.find(key, ' redlock:place:', 1, true)
   return 'redlock:waiting:' .. (permitAt and string.sub(key, 1, permitAt - 1) or key)
 end
-local function heartbeatKey(key, waiterId)
+local function keepaliveKey(key, waiterId)
   return queueKey(key) .. ' ' .. waiterId
 end
 local function dequeue(key, waiterId)
   redis.pcall('zrem', queueKey(key), waiterId)
-  redis.pcall('del', heartbeatKey(key, waiterId))
+  redis.pcall('del', keepaliveKey(key, waiterId))
 end
 local function channelName(waiterId)
   return 'redlock:free:' .. string.sub(waiterId, 1, 12)
@@ -2554,8 +2554,8 @@ local function reserveForNextWaiter(key)
     if delivered then
       redis.pcall('set', key, 'next:' .. waiterId, 'PX', 250, 'NX')
       local runnerUp = redis.pcall('zrange', queueKey(key), 0, 0)[1]
-      local heartbeatTtlMs = runnerUp and tonumber(redis.pcall('get', heartbeatKey(key, runnerUp)) or '')
-      if heartbeatTtlMs and heartbeatTtlMs > 1500 then notify(runnerUp, key, '!') end
+      local keepaliveTtlMs = runnerUp and tonumber(redis.pcall('get', keepaliveKey(key, runnerUp)) or '')
+      if keepaliveTtlMs and keepaliveTtlMs > 1500 then notify(runnerUp, key, '!') end
       return
     end
   end
@@ -3423,7 +3423,7 @@ local function queueKey(key)
   local permitAt = string.find(key, ' redlock:place:', 1, true)
   return 'redlock:waiting:' .. (permitAt and string.sub(key, 1, permitAt - 1) or key)
 end
-local function heartbeatKey(key, waiterId)
+local function keepaliveKey(key, waiterId)
   return queueKey(key) .. ' ' .. waiterId
 end
 for _, key in ipairs(KEYS) do
@@ -3453,7 +3453,7 @@ for _, key in ipairs(KEYS) do
           local isNewQueue = currentTtlMs == -2
           if isNewQueue then redis.pcall('pexpire', queue, queueTtlMs) end
           local subscribed = isSubscribed(waiterId)
-          redis.pcall('set', heartbeatKey(key, waiterId), subscribed and queueTtlMs or '', 'PX', queueTtlMs)
+          redis.pcall('set', keepaliveKey(key, waiterId), subscribed and queueTtlMs or '', 'PX', queueTtlMs)
           local position = redis.pcall('zrank', queue, waiterId)
           if type(position) ~= 'number' then return -1 end
           if position >= 100 then
@@ -3471,7 +3471,7 @@ for _, key in ipairs(KEYS) do
     elseif waiterId ~= '' then
       local function dequeue(key, waiterId)
         redis.pcall('zrem', queueKey(key), waiterId)
-        redis.pcall('del', heartbeatKey(key, waiterId))
+        redis.pcall('del', keepaliveKey(key, waiterId))
       end
       dequeue(key, waiterId)
     end
@@ -3498,8 +3498,8 @@ for _, key in ipairs(KEYS) do
         if delivered then
           redis.pcall('set', key, 'next:' .. waiterId, 'PX', 250, 'NX')
           local runnerUp = redis.pcall('zrange', queueKey(key), 0, 0)[1]
-          local heartbeatTtlMs = runnerUp and tonumber(redis.pcall('get', heartbeatKey(key, runnerUp)) or '')
-          if heartbeatTtlMs and heartbeatTtlMs > 1500 then notify(runnerUp, key, '!') end
+          local keepaliveTtlMs = runnerUp and tonumber(redis.pcall('get', keepaliveKey(key, runnerUp)) or '')
+          if keepaliveTtlMs and keepaliveTtlMs > 1500 then notify(runnerUp, key, '!') end
           return
         end
       end

@@ -259,7 +259,7 @@ export const DELIBERATE_FAULTS: readonly DeliberateFault[] = [
     ),
   },
   {
-    name: 'the heartbeat of a waiting writer never expires',
+    name: 'the keepalive of a waiting writer never expires',
     leadsTo: ['starved'],
     masters: 3,
     hasQueues: true,

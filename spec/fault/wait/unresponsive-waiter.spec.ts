@@ -17,20 +17,20 @@ describe('A waiting writer', () => {
 
   /**
    * Starts a writer that waits without retrying. Returns a function that aborts it, and the key of its waiter
-   * heartbeat.
+   * keepalive.
    */
-  async function waitingWriter(): Promise<{ readonly giveUp: () => Promise<void>; readonly heartbeatKey: string }> {
+  async function waitingWriter(): Promise<{ readonly giveUp: () => Promise<void>; readonly keepaliveKey: string }> {
     const stop = new AbortController();
     const options = { timeout: LONG_MS, signal: stop.signal };
     const writer = await open({ retry_timeout: LONG_MS });
     const writing = writer.acquireLease(null, 'prices', TTL_MS, options).catch((error: unknown) => error);
-    const heartbeats = (): Promise<readonly string[]> => keysOn(masters, 'redlock:waiting:prices *');
-    await until(async () => (await heartbeats()).length === masters.length, 'each master has the waiter heartbeat');
+    const keepalives = (): Promise<readonly string[]> => keysOn(masters, 'redlock:waiting:prices *');
+    await until(async () => (await keepalives()).length === masters.length, 'each master has the keepalive');
     const giveUp = async (): Promise<void> => {
       stop.abort(new RangeError('enough'));
       expect(await writing).to.be.instanceOf(RangeError);
     };
-    return { giveUp, heartbeatKey: (await heartbeats())[0] ?? '' };
+    return { giveUp, keepaliveKey: (await keepalives())[0] ?? '' };
   }
 
   it('has priority over new readers, even if the key has become free', async () => {
@@ -41,12 +41,12 @@ describe('A waiting writer', () => {
     await giveUp();
   });
 
-  it('is skipped once its heartbeat has expired', async () => {
+  it('is skipped once its keepalive has expired', async () => {
     const [reader, late] = await Promise.all([open(), open()]);
     await reader.acquireLease(null, 'prices', TTL_MS, SHARED);
-    const { giveUp, heartbeatKey } = await waitingWriter();
+    const { giveUp, keepaliveKey } = await waitingWriter();
     expect(await late.tryAcquireLease(null, 'prices', TTL_MS, { shared: true })).to.equal(null);
-    await Promise.all(masters.map((master) => master.command('DEL', heartbeatKey)));
+    await Promise.all(masters.map((master) => master.command('DEL', keepaliveKey)));
     expect(await late.tryAcquireLease(null, 'prices', TTL_MS, { shared: true })).not.to.equal(null);
     await giveUp();
   });

@@ -43,7 +43,7 @@ describe('A caller for whom the lock is available', () => {
     const [holder, second] = [await open(), await open(NO_POLLING)];
     const first = await locks.open({ connections: addressesOf(proxies), options: GENEROUS_TIMEOUTS });
     await acquireEverywhere(holder, masters);
-    // A multi-key waiter polls, so its waiter heartbeat is fresh when it freezes.
+    // A multi-key waiter polls, so its keepalive is fresh when it freezes.
     const frozen = inBackground(first.acquireLease(null, ['key', 'other'], LONG, { timeout: LONG }));
     await untilWaiting(masters, 'key');
     const served = inBackground(second.acquireLock('123', 'key', LONG, LONG));

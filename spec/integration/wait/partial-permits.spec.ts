@@ -42,7 +42,7 @@ describe('A full semaphore whose two permits are each missing on a different mas
 
     expect(outcome).to.equal('LOCK_TIMEOUT');
     // An attempt asks for each permit once and rolls it back, which makes four calls. The rest is a margin for the
-    // first and last attempts, and for heartbeats.
+    // first and last attempts, and for keepalives.
     expect(scriptCalls).to.be.within(1, 12 * (WAIT_MS / RETRY_MS));
   });
 });

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
-import { HEARTBEAT_PREFIX, RESERVATION_MS, RESERVED_PREFIX } from '../../../lib/protocol/constants';
+import { KEEPALIVE_PREFIX, RESERVATION_MS, RESERVED_PREFIX } from '../../../lib/protocol/constants';
 import { tokenFactory } from '../../../lib/protocol/token';
 import type { Script } from '../../../lib/master/Script';
 import { ACQUIRE_MUTEX } from '../../../lib/protocol/lockKinds';
@@ -62,7 +62,7 @@ describe('The wait queue of a key on one master', () => {
       for (const [index, waiter] of waiters.entries()) await acquire(newToken(), waiter, 100_000 * (5 - index));
       await master().command('DEL', 'key');
     };
-    const [FIRST, SECOND] = ['d', 'e'].map((letter) => HEARTBEAT_PREFIX + letter.repeat(11)) as [string, string];
+    const [FIRST, SECOND] = ['d', 'e'].map((letter) => KEEPALIVE_PREFIX + letter.repeat(11)) as [string, string];
 
     it('reserves the key for a waiter that arrived before the caller, and notifies that waiter', async () => {
       await subscribe(FIRST, C);
@@ -91,7 +91,7 @@ describe('The wait queue of a key on one master', () => {
       expect(await acquire(newToken())).to.equal(1);
     });
 
-    it('skips waiters that are not subscribed, or whose heartbeat has expired', async () => {
+    it('skips waiters that are not subscribed, or whose keepalive has expired', async () => {
       await subscribe(SECOND, C);
       await wait(FIRST, SECOND, C);
       await master().command('DEL', `${QUEUE} ${SECOND}`);
@@ -192,7 +192,7 @@ describe('The wait queue of a key on one master', () => {
     await subscribe(A, B);
     await acquire('other', A, 10);
     await acquire('other', B, 0, 1400);
-    // Make B's heartbeat persistent, so that it cannot expire during a slow test.
+    // Make B's keepalive persistent, so that it cannot expire during a slow test.
     await master().command('SET', `${QUEUE} ${B}`, 1400);
     await release('token');
     await master().command('PUBLISH', channelName(B), 'last');

@@ -18,8 +18,8 @@ local function reserveForNextWaiter(key)
       redis.pcall('set', key, RESERVED_PREFIX .. waiterId, 'PX', RESERVATION_MS, 'NX')
       -- That waiter may be stalled. Tell the runner-up to retry when the reservation expires, unless it will anyway.
       local runnerUp = redis.pcall('zrange', queueKey(key), 0, 0)[1]
-      local heartbeatTtlMs = runnerUp and tonumber(redis.pcall('get', heartbeatKey(key, runnerUp)) or '')
-      if heartbeatTtlMs and heartbeatTtlMs > SHORT_HEARTBEAT_MS then notify(runnerUp, key, RUNNER_UP_PREFIX) end
+      local keepaliveTtlMs = runnerUp and tonumber(redis.pcall('get', keepaliveKey(key, runnerUp)) or '')
+      if keepaliveTtlMs and keepaliveTtlMs > SHORT_KEEPALIVE_MS then notify(runnerUp, key, RUNNER_UP_PREFIX) end
       return
     end
   end

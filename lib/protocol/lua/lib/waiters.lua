@@ -18,12 +18,12 @@ end
 -- For how many more ms a waiter counts as alive without another attempt. The result is not positive if the waiter is
 -- unresponsive. Such a waiter, for example a suspended process, must not hold up those behind it.
 local function waiterAliveMs(key, waiterId, callerWaitedMs)
-  -- Older releases send no heartbeats. Trust their waiters until the caller has waited too long.
-  if string.sub(waiterId, 1, 1) ~= HEARTBEAT_PREFIX then
+  -- Older releases send no keepalives. Trust their waiters until the caller has waited too long.
+  if string.sub(waiterId, 1, 1) ~= KEEPALIVE_PREFIX then
     return isSubscribed(waiterId) and LEGACY_WAITER_GRACE_MS - tonumber(callerWaitedMs or 0) or 0
   end
-  -- A waiter that polls has an empty heartbeat. Any other waiter has gone if its subscription has.
-  local heartbeat = redis.pcall('get', heartbeatKey(key, waiterId))
-  local isAlive = heartbeat == '' or heartbeat and isSubscribed(waiterId)
-  return isAlive and redis.pcall('pttl', heartbeatKey(key, waiterId)) or 0
+  -- A waiter that polls has an empty keepalive. Any other waiter has gone if its subscription has.
+  local keepalive = redis.pcall('get', keepaliveKey(key, waiterId))
+  local isAlive = keepalive == '' or keepalive and isSubscribed(waiterId)
+  return isAlive and redis.pcall('pttl', keepaliveKey(key, waiterId)) or 0
 end
