@@ -7,8 +7,9 @@ import type { Lease } from '../lease/Lease';
 import { traceWait } from '../observe/telemetry';
 import { RUN_MARKER_SUFFIX } from '../protocol/constants';
 import { EXCLUSIVE, type LockKind } from '../protocol/lockKinds';
-import { runInAsyncContext, enableAsyncContext } from '../reentrancy/asyncContext';
-import type { ReentryPolicy } from '../reentrancy/deadlockDetector';
+import { enableAsyncContext } from '../reentrancy/asyncContext';
+import type { ReentryPolicy } from '../reentrancy/nestedCalls';
+import { runWithLease } from '../reentrancy/runWithLease';
 import type { Lifecycle } from './Lifecycle';
 import type { Lock } from './Lock';
 import { buildAcquireRequest } from './acquireRequest';
@@ -19,7 +20,7 @@ import { normalizeOptionsArgument, warnOfTrailingSignal } from './optionsArgumen
 import type { Session } from './Session';
 import { checkCallback } from './argumentOrder';
 import { checkKeys } from './validation';
-import { acquire, runWithLease, tryAcquire } from './withLock';
+import { acquire, tryAcquire } from './withLock';
 
 /** `acquire` or `tryAcquire`. */
 type AcquireStep<T> = (lifecycle: Lifecycle, reentryPolicy: ReentryPolicy, request: AcquireRequest) => T | Promise<T>;
@@ -137,12 +138,13 @@ export class Locker<Held extends Lease = Lease> {
 
   /** @internal The second half of {@link withLock}: runs the callback under a lease of this object, and releases it. */
   runCallback<T>(lease: Lease, callback: () => T | Promise<T>, options = this.#defaults): Promise<T> {
-    return runWithLease(options.context, lease, true, options, () => runInAsyncContext(lease, callback));
+    return runWithLease(options.context, lease, true, options, callback);
   }
 
   /** @internal The session that would serve a call with these options. It opens the lock if nobody has. */
   session({ context, signal = null, timeout = null }: LockerOptions): Session | Promise<Session> {
-    return this.#lock[LIFECYCLE].openOrDrainingSession ?? this.#lock[SESSION_FOR_CALL](context, signal, timeout);
+    const open = (): Session | Promise<Session> => this.#lock[SESSION_FOR_CALL](context, signal, timeout);
+    return this.#lock[LIFECYCLE].openOrDrainingSession ?? traceWait(this.#target, open);
   }
 
   /**
@@ -201,8 +203,8 @@ export class Locker<Held extends Lease = Lease> {
 
   async #requestAfterOpening(options: LockerOptions): Promise<AcquireRequest> {
     const startedMs = performance.now();
-    const { timeout = null } = options;
-    const request = this.#buildRequest(await this.session(options), options);
+    const { context, signal = null, timeout = null } = options;
+    const request = this.#buildRequest(await this.#lock[SESSION_FOR_CALL](context, signal, timeout), options);
     // The time spent on connecting counts against the timeout.
     return timeout === null || timeout === 0 ? request : { ...request, startedMs };
   }

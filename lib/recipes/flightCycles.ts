@@ -15,7 +15,7 @@ import { quoteKey } from '../contract/printable';
 import type { Lease } from '../lease/Lease';
 import type { LockNamespace } from '../lease/LeasePolicy';
 import { type CriticalSection, sectionsHolding } from '../reentrancy/criticalSections';
-import { holderChainOf, sharesLockNamespace } from '../reentrancy/holderChain';
+import { sharesLockNamespace } from '../reentrancy/holderChain';
 import { findAwaiters } from '../time/stackTrace';
 
 /** A call that waits for the computation under a lock key. */
@@ -72,9 +72,8 @@ function findCycle(
 }
 
 /** A computation that has lost its lock keeps nobody waiting. */
-function blocks({ lease }: CriticalSection, { session }: FlightWait): boolean {
-  const holder = holderChainOf(lease);
-  return holder !== null && lease.isValid() && sharesLockNamespace(session, holder.session);
+function blocks({ lease, holder }: CriticalSection, { session }: FlightWait): boolean {
+  return lease.isValid() && sharesLockNamespace(session, holder.session);
 }
 
 function cycleError(context: ContextLike, lockKeys: readonly string[]): Error {

@@ -1,21 +1,17 @@
 /**
- * A registry of the `withLock` callbacks that are running in this process (the *critical sections*), which can tell which
- * of them are awaiting the current call.
+ * The `withLock` callbacks that are running in this process, the *critical sections*, by the keys that they hold. To learn which
+ * of them are awaiting the current call, pass them to `findAwaiters` in `time/stackTrace.ts`.
  */
 import type { Lease } from '../lease/Lease';
-import { findAwaiters } from '../time/stackTrace';
+import type { HolderChain } from '../lease/LeasePolicy';
 
 export interface CriticalSection {
   readonly lease: Lease;
+  readonly holder: HolderChain;
   /** Whether it was started by a mutex, semaphore or read-write lock object, and not by `RedisLock.withLock`. */
   readonly isFromLocker: boolean;
   /** The async function that awaits the callback, and whose frame identifies the section in a stack trace. */
   readonly run: () => Promise<unknown>;
-}
-
-export interface AwaitingSection extends CriticalSection {
-  /** The location of the `withLock` call in the application, or null if the trace does not show it. */
-  readonly callSite: string | null;
 }
 
 /** The sections of all `RedisLock` instances, because two instances may use the same masters. */
@@ -42,12 +38,4 @@ export function sectionsHolding(keys: readonly string[]): readonly CriticalSecti
 
 export function allSections(): readonly CriticalSection[] {
   return sectionsHolding([...sectionsByKey.keys()]);
-}
-
-/** Which of the candidates are awaiting the current call, innermost first. The caller must await the result. */
-export async function findAwaitingSections(
-  candidates: readonly CriticalSection[],
-): Promise<readonly AwaitingSection[]> {
-  const awaiters = await findAwaiters(candidates);
-  return awaiters.map(({ candidate, awaitedAt }) => ({ ...candidate, callSite: awaitedAt }));
 }

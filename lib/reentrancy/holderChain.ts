@@ -1,18 +1,9 @@
 /**
- * Finds the enclosing holders of a nested call, and lets the call re-enter their locks. Start here to read this folder.
+ * The chain of the holders that enclose a call, and the rules by which the call may re-enter their locks.
  *
- * A function that holds a lock may call another function that locks the same key. Without help, the inner call would wait
- * for the outer one, which is waiting for it. JavaScript has no thread identity that could show who the caller is, so this
- * folder has three ways to find out:
- *
- * 1. The caller passes its lease as `within`. This is exact.
- * 2. With `reentrant: true`, the async context names the enclosing `withLock` (`asyncContext.ts`). This can be too
- *    generous, because timers and task queues inherit the context.
- * 3. The async stack trace shows which `withLock` callbacks await the call (`criticalSections.ts`). This can miss a caller,
- *    but never names a wrong one. It serves mainly to report a deadlock.
- *
- * Each lease has a `HolderChain` link, which points to the holder that encloses it. A call that re-enters gets a
- * `NestedLease`, and the masters know nothing about it.
+ * Each lease has a `HolderChain` link, which points to the holder that encloses it. The chain of a call starts at the lease that
+ * it passes as `within`, or at the one in its async context. A call that re-enters gets a `NestedLease`, and the masters know
+ * nothing about it.
  */
 import { createMembership } from '../admission/membership';
 import type { ContextLike } from '../contract/Context';
@@ -83,20 +74,15 @@ function namespaceId({ masterSet, options }: LockNamespace): string {
  * Re-enters the locks of the enclosing holders, if together they cover everything that the call asks for.
  *
  * If they cover only a part of it, the call is left to acquire its keys like any other, although its own caller blocks
- * it. The deadlock detector reports that if the caller is a `withLock` callback. Otherwise the call waits until its
+ * it. `checkSelfWait` reports that if the caller is a `withLock` callback. Otherwise the call waits until its
  * timeout.
  *
- * @param session null if the lock is closed
  * @returns a nested lease, or null if the call cannot re-enter
  * @throws LOCK_LOST if an enclosing holder has lost one of the keys. Acquiring it again would give code that read its
  * data under the old lock a new, higher fencing token, and the store would accept its stale write
  */
-export function reenter(
-  session: LockNamespace | null,
-  request: ReentryRequest,
-  chain: HolderChain | null,
-): Lease | null {
-  if (chain === null || session === null) return null;
+export function reenter(session: LockNamespace, request: ReentryRequest, chain: HolderChain | null): Lease | null {
+  if (chain === null) return null;
   const { context, keys, kind, fencing } = request;
   const holders = findHoldersOfKeys(session, request, chain);
   if (holders === null) return null;

@@ -19,13 +19,14 @@ import type { Lease } from '../lease/Lease';
 import type { HolderChain } from '../lease/LeasePolicy';
 import { onLeaseEnd } from '../lease/leaseSignal';
 import { withTimeout } from '../time/sleep';
+import { findAwaiters } from '../time/stackTrace';
 import { Timer } from '../time/Timer';
-import { findAwaitingSections, sectionsHolding } from './criticalSections';
+import { sectionsHolding } from './criticalSections';
 import { FifoMutex } from './FifoMutex';
 import { holderChainOf } from './holderChain';
 
 /** The options of a nested call that limit how long it waits. */
-interface WaitOptions {
+export interface WaitOptions {
   readonly timeout?: number | null | undefined;
   readonly signal?: AbortSignal | null | undefined;
 }
@@ -38,6 +39,7 @@ interface NestedCall extends WaitOptions {
   readonly startedMs: number;
 }
 
+/** For each lease: the mutex on which the callbacks that re-enter it take turns. */
 const mutexes = new WeakMap<Lease, FifoMutex>();
 
 /** For the lease of each running nested callback: the leases whose mutexes it owns, itself or through its callers. */
@@ -73,6 +75,7 @@ export function runSerialized<T>(
 async function runInTurn<T>(call: NestedCall, callback: () => T | Promise<T>): Promise<T> {
   const { lease, holder } = call;
   const callers = leasesInChain(holder.enclosing);
+  // The targets are the leases whose mutexes this call has to own.
   let targets = redirectToCallers(holder.parents, callers);
   // The stack trace is expensive, so it is consulted only if the call would otherwise wait.
   if (busyTails(targets).length > 0) {
@@ -111,8 +114,8 @@ function leasesInChain(chain: HolderChain | null): readonly Lease[] {
 /** The leases of the running nested callbacks, on the same keys, that the stack trace shows to be awaiting this call. */
 async function findAwaitingCallbacks(callers: readonly Lease[]): Promise<readonly Lease[]> {
   const sections = sectionsHolding(callers.flatMap(({ keys }) => keys));
-  const awaiting = await findAwaitingSections(sections.filter(({ lease }) => ownedByCallback.has(lease)));
-  return awaiting.map(({ lease }) => lease);
+  const awaiting = await findAwaiters(sections.filter(({ lease }) => ownedByCallback.has(lease)));
+  return awaiting.map(({ candidate }) => candidate.lease);
 }
 
 /**

@@ -1,0 +1,121 @@
+/**
+ * The three questions that an acquire call asks about its enclosing holders: whether it can re-enter their locks, whether they
+ * need it during a drain, and whether it would wait for one of them. README.md explains the evidence that answers them.
+ */
+import type { AcquireRequest } from '../acquire/AcquireRequest';
+import type { AcquireSession } from '../acquire/AcquireSession';
+import { deadlockError } from '../contract/errors';
+import { quoteKey } from '../contract/printable';
+import type { Lease } from '../lease/Lease';
+import { blocks } from '../protocol/lockKinds';
+import { findAwaiters } from '../time/stackTrace';
+import { currentHolderChain } from './asyncContext';
+import { allSections, type CriticalSection, sectionsHolding } from './criticalSections';
+import { holdsLeaseOf, reenter, sharesLockNamespace } from './holderChain';
+
+/**
+ * What a call does if its own caller holds the lock, and has not passed its lease as `within`.
+ *
+ * - `reenter`: a mutex or read-write lock with `reentrant: true` re-enters the lock, or throws DEADLOCK if it cannot.
+ * - `throw`: any other mutex or read-write lock throws DEADLOCK.
+ * - `wait`: the Pip.Services methods wait until their timeout, as the `ILock` contract requires. So does a semaphore.
+ *
+ * Every call waits if the enclosing callback was started by `RedisLock.withLock`. That is one of the Pip.Services methods,
+ * under which a held key makes every other call wait, and existing programs rely on that.
+ */
+export type ReentryPolicy = 'reenter' | 'throw' | 'wait';
+
+/**
+ * Re-enters the lease in `within`, or for a reentrant mutex the one in the async context.
+ *
+ * @returns a nested lease, or null if neither covers the call
+ * @throws LOCK_LOST if the enclosing holder has lost one of the keys
+ */
+export function reenterEnclosing(
+  session: AcquireSession,
+  request: AcquireRequest,
+  policy: ReentryPolicy,
+): Lease | null {
+  const lease = reenter(session, request, request.leasePolicy.enclosing);
+  return lease === null && policy === 'reenter' ? reenter(session, request, currentHolderChain()) : lease;
+}
+
+/**
+ * Whether a call is still served while `close({ drain })` waits for the current holders. A holder that needs a further lock must
+ * get it, or the drain would cut its work in half. Any other call must not, or the drain might never end.
+ */
+export async function isOnBehalfOfHolder(session: AcquireSession, { leasePolicy }: AcquireRequest): Promise<boolean> {
+  if (holdsLeaseOf(session, leasePolicy.enclosing) || holdsLeaseOf(session, currentHolderChain())) return true;
+  const holders = allSections().filter(({ holder }) => holdsLeaseOf(session, holder));
+  return (await findAwaiters(holders)).length > 0;
+}
+
+/**
+ * Runs `wait`, unless the call would wait for a callback that is awaiting it. Such a call would wait until its timeout, or
+ * forever, because the callback cannot release the lock before the call returns.
+ *
+ * @param wait acquires the lock from the masters
+ * @throws DEADLOCK, or LOCK_LOST if the callback that a reentrant call would re-enter has lost its lock
+ */
+export function checkSelfWait(
+  session: AcquireSession,
+  request: AcquireRequest,
+  policy: ReentryPolicy,
+  wait: () => Promise<Lease>,
+): Promise<Lease> {
+  // A stack trace is slow, and most calls need none, because no callback of this process holds their keys.
+  const suspects = findSuspects(session, request, policy);
+  if (suspects.length === 0) return wait();
+  return findAwaiters(suspects).then(([caller]) => {
+    if (caller === undefined) return wait();
+    const { candidate: section, awaitedAt } = caller;
+    if (policy === 'wait' || !section.isFromLocker) {
+      warnOfEndlessWait(session, request, awaitedAt);
+      return wait();
+    }
+    // The async context has missed this holder if the first reentrant mutex of the process was created inside its callback.
+    const nested = policy === 'reenter' ? reenter(session, request, section.holder) : null;
+    if (nested !== null) return nested;
+    // A test uses a second `RedisLock` to stand in for another host, and calls it while the first one holds the lock. A call
+    // that does not wait cannot deadlock, so it gets the result that the other host would get.
+    if (section.holder.session !== session && isSingleAttempt(session, request)) return wait();
+    throw deadlockError(request.context, request.keys, awaitedAt);
+  });
+}
+
+/** The running callbacks that block this call, and for which it would matter if they were awaiting it. */
+function findSuspects(
+  session: AcquireSession,
+  request: AcquireRequest,
+  policy: ReentryPolicy,
+): readonly CriticalSection[] {
+  const { keys, kind } = request;
+  // A semaphore may get its permit from another holder.
+  if (kind.permitCount !== null) return [];
+  // Where the policy is to wait, a call with a limit simply times out, and only one without a limit needs a warning.
+  const needsWarning = waitsForever(session, request);
+  if (policy === 'wait' && !needsWarning) return [];
+  return sectionsHolding(keys).filter(({ lease, holder, isFromLocker }) => {
+    if (!isFromLocker && !needsWarning) return false;
+    // A reentrant call must also find a caller that has lost the lock, so that it does not acquire the lock again.
+    const isHolder = lease.isValid() || (policy === 'reenter' && isFromLocker && lease.wasLost);
+    return isHolder && blocks(holder.kind, kind) && sharesLockNamespace(session, holder.session);
+  });
+}
+
+function waitsForever({ options }: AcquireSession, { timeoutMs }: AcquireRequest): boolean {
+  return timeoutMs === Infinity || (timeoutMs === null && options.retries === -1);
+}
+
+function isSingleAttempt({ options }: AcquireSession, { timeoutMs }: AcquireRequest): boolean {
+  return timeoutMs === 0 || (timeoutMs === null && options.retries === 0);
+}
+
+/** @param awaitedAt where the application awaits the enclosing `withLock`, or null if the stack trace does not show it */
+function warnOfEndlessWait(session: AcquireSession, { context, keys }: AcquireRequest, awaitedAt: string | null): void {
+  const location = awaitedAt === null ? '' : ` at ${awaitedAt}`;
+  const message =
+    `This call will wait forever for ${keys.map(quoteKey).join(', ')}, because the enclosing withLock()${location} holds it ` +
+    'and awaits this call. Pass { within: lease } to re-enter the lock, or set a timeout';
+  session.observer.emit({ kind: 'warning', context, message });
+}

@@ -1,0 +1,56 @@
+/** The second half of `withLock`: runs the callback as a critical section, and releases the lease. */
+import type { ContextLike } from '../contract/Context';
+import { lockLostError } from '../contract/errors';
+import type { Lease } from '../lease/Lease';
+import { notifyLeaseEnd } from '../lease/leaseSignal';
+import { REVOKED } from '../lease/lossReasons';
+import { runHolding } from '../observe/telemetry';
+import { runInAsyncContext } from './asyncContext';
+import { registerSection, unregisterSection } from './criticalSections';
+import { holderChainOf } from './holderChain';
+import { runSerialized, type WaitOptions } from './nestedQueue';
+
+/**
+ * Runs the callback of `withLock`, and releases the lease however the callback ends.
+ *
+ * @param isFromLocker whether the call was made on a `Locker`, and not on the `RedisLock`
+ * @param options the call's timeout and signal, which also limit the wait of a nested callback for its turn
+ */
+export function runWithLease<T, Held extends Lease>(
+  context: ContextLike,
+  lease: Held,
+  isFromLocker: boolean,
+  options: WaitOptions,
+  callback: (lease: Held) => T | Promise<T>,
+): Promise<T> {
+  // The callback of `RedisLock.withLock` gets no async context, because a reentrant mutex must wait for it like any other call.
+  const inContext = (): T | Promise<T> =>
+    isFromLocker ? runInAsyncContext(lease, () => callback(lease)) : callback(lease);
+  const withLock = async (): Promise<T> => {
+    let result: T | undefined;
+    let failure: { readonly error: unknown } | null = null;
+    try {
+      result = await runSerialized(context, lease, options, () => runHolding(lease, inContext));
+    } catch (error) {
+      failure = { error };
+    }
+    let lossError = failure === null ? lease.error : null;
+    // Nested callbacks that are still running are told to stop first, while no other process can have the lock yet.
+    notifyLeaseEnd(lease);
+    try {
+      // A lock that was deleted on the masters since the last renewal is noticed only by the release.
+      if ((await lease.release()).kind === 'lost') lossError ??= lockLostError(context, lease.keys, REVOKED);
+    } catch {
+      // A failed release must not replace the callback's result or error. The lock then expires with its TTL.
+    }
+    if (section !== null) unregisterSection(section);
+    if (failure !== null) throw failure.error;
+    if (lossError !== null) throw Object.assign(lossError, { result });
+    return result as T;
+  };
+  // A subclass of `RedisLock` may override `acquireLease`, and return a lease that is not ours.
+  const holder = holderChainOf(lease);
+  const section = holder === null ? null : { lease, holder, isFromLocker, run: withLock };
+  if (section !== null) registerSection(section);
+  return withLock();
+}
