@@ -14,6 +14,7 @@ import { demand } from './demand.mjs';
 import { checkLinks } from './links.mjs';
 import { check, inFolder, run } from './steps.mjs';
 import { install, pack, ROOT } from './tarball.mjs';
+import { TELEMETRY_PACKAGES, tracedService } from './telemetry.mjs';
 
 const readJson = (path) => JSON.parse(readFileSync(path, 'utf8'));
 
@@ -50,6 +51,12 @@ function checkGit(project, name) {
   runWithMaster(program);
 }
 
+function checkTelemetry(project, name) {
+  const program = join(project, 'traced.mjs');
+  writeFileSync(program, tracedService(name));
+  runWithMaster(program);
+}
+
 async function checkPackage(folder) {
   const project = join(folder, 'consumer');
   const typeRoot = join(ROOT, 'node_modules', '@types');
@@ -64,7 +71,7 @@ async function checkPackage(folder) {
   await check('exports puts types first and points to files that exist', () => checkExports(manifest, files));
   await check('every relative link in its Markdown files leads to a packed file', () => checkLinks(installed, files));
   await check('the examples import only packages and each other', () => checkExampleImports(installed, files));
-  await check('no declaration imports redlock or ioredis', () => checkDeclarations(installed));
+  await check('no declaration imports redlock, ioredis or OpenTelemetry', () => checkDeclarations(installed));
   await check('no peer dependency is needed', () => checkPeers(manifest, project));
   await check('it loads with require', () => checkRun(project, 'consumer.cjs', COMMONJS));
   await check('it loads with import, by name', () => checkRun(project, 'consumer.mjs', ESM));
@@ -90,6 +97,9 @@ async function checkPackage(folder) {
     makeBundles(applications, bundled, name, join(ROOT, 'docs', 'recipes.md')),
   );
   await check('the bundles acquire a lock on a master', () => runWithMaster(...bundles));
+  const traced = join(folder, 'traced');
+  await check('it installs alongside OpenTelemetry', () => install(traced, tarball, ...TELEMETRY_PACKAGES));
+  await check('a service exports a trace and the metrics', () => checkTelemetry(traced, name));
   await check('it installs from a git URL, and acquires a lock', () => checkGit(join(folder, 'from-git'), name));
 }
 

@@ -62,6 +62,7 @@ export const TYPESCRIPT = `
 import type { EventEmitter } from 'node:events';
 import { ${VALUES.join(', ')}, type ILock } from '${NAME}';
 import Redlock, { Lock as RedlockLock, type ExecutionResult } from '${NAME}/redlock';
+import { instrumentLocks } from '${NAME}/opentelemetry';
 ${USE}
 class Service extends Redlock {
   override release(lock: RedlockLock): Promise<ExecutionResult> {
@@ -74,5 +75,5 @@ const plain: ILock = lock;
 const base: Lock = lock;
 // @ts-expect-error isOpen returns a boolean
 const text: string = lock.isOpen();
-export const all: readonly unknown[] = [open, plain, base, text, created, ErrorCode];
+export const all: readonly unknown[] = [open, plain, base, text, created, instrumentLocks, ErrorCode];
 `;

@@ -11,7 +11,7 @@ const EXAMPLE = /^(examples\/|docker\/docker-compose\.dev\.yml$)/;
 /** The README links to the manual with relative paths, so the package includes all of it. */
 const MANUAL = fileURLToPath(new URL('../../docs', import.meta.url));
 const TEST_FILE = /(^|\/)(spec|tests?|__tests__)\/|[.-](spec|test)\./;
-const NEVER_DECLARED = ['redlock', 'ioredis'];
+const NEVER_DECLARED = ['redlock', 'ioredis', '@opentelemetry'];
 
 function filesBelow(folder) {
   return readdirSync(folder, { recursive: true, withFileTypes: true })
@@ -82,7 +82,7 @@ export function checkExports(manifest, files) {
 
 /** Checks only the declarations that are reachable from the entry points, because applications see no others. */
 export function checkDeclarations(installed) {
-  const pending = ['index.d.ts', 'redlock.d.ts', 'redlock.d.mts'];
+  const pending = ['index.d.ts', 'redlock.d.ts', 'redlock.d.mts', 'opentelemetry.d.ts'];
   const reached = new Set();
   for (let file = pending.pop(); file !== undefined; file = pending.pop()) {
     if (reached.has(file)) continue;
