@@ -6,6 +6,7 @@ import type { Lease } from '../lease/Lease';
 import type { LeaseHandover } from '../lease/leaseData';
 import { READER } from '../protocol/lockKinds';
 import { traceWait } from '../observe/telemetry';
+import { runWithLease } from '../reentrancy/runWithLease';
 import { Lock, type ILock } from './Lock';
 import { createMutex, createSemaphore, type Locker } from './Locker';
 import { buildAcquireRequest, buildLeasePolicy } from './acquireRequest';
@@ -26,7 +27,7 @@ import type {
 import { normalizeOptionsArgument, WARN, warnOfTrailingSignal } from './optionsArgument';
 import { checkArgumentOrder, checkCallback, splitAdoptArguments } from './argumentOrder';
 import { checkHandover, checkKeys, checkReservedNames } from './validation';
-import { acquire, runWithLease, tryAcquire } from './withLock';
+import { acquire, tryAcquire } from './withLock';
 
 /**
  * A distributed lock over independent Redis masters, using the Redlock algorithm. A process holds a lock when a quorum of

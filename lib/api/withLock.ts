@@ -12,8 +12,6 @@ import { checkRequest } from './acquireRequest';
 import type { Lifecycle } from './Lifecycle';
 import type { Session } from './Session';
 
-export { runWithLease } from '../reentrancy/runWithLease';
-
 /**
  * Acquires a lock, waiting for it as the request allows. Like the other steps here, it is not an async function, because every
  * layer of those would cost each call two promises. It may therefore throw synchronously.
