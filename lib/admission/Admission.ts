@@ -76,6 +76,12 @@ import { Recovery } from './Recovery';
 export type Participants = readonly [granted: readonly Master[], responded: readonly Master[]];
 
 interface AdmissionOwner {
+  /**
+   * Whether this process only looks at the masters, as `redlock status` does. While a master is unreachable, it then never
+   * takes the others for a new installation. They may have lost their data, and a running service that knows this would
+   * find them admitted, and be granted a lock that is still held.
+   */
+  readonly isOnlyLooking?: boolean;
   /** Warns the operator, once for each cause. */
   warnOnce(message: string, cause: string): void;
   /**
@@ -112,7 +118,8 @@ export class Admission {
   ) {
     this.#store = new GuardStore(membership, masters, isDurable);
     this.#store.onServerReturned = (master) => this.#warnAboutReturn(master);
-    this.#recovery = new Recovery(masters, this.#store, driftFactor, performance.now() + startupGraceMs);
+    const startupDeadlineMs = performance.now() + startupGraceMs;
+    this.#recovery = new Recovery(masters, this.#store, driftFactor, startupDeadlineMs, owner.isOnlyLooking === true);
     this.#scheduleHeartbeats();
   }
 

@@ -1,5 +1,6 @@
 /**
- * Measures the ages of the things in one master's guard record: its incarnation, its heartbeats and the copy claim.
+ * Measures the ages of the things in one master's guard record: its incarnation, the memberships' waits for it, its
+ * heartbeats and the copy claim.
  *
  * Quarantines and other waits end by these ages, and a wait that ends too early is unsafe. The clocks of different
  * hosts cannot be compared, so the tracker keeps a lower bound on each age. The bound grows with this process's
@@ -18,7 +19,7 @@ import {
 } from '../protocol/guardRecord';
 
 /**
- * Something whose age is tracked: an incarnation id, the stored text of a copy claim, or one of the timestamps of a
+ * Something whose age is tracked: an incarnation id, a {@link joinItem}, the stored text of a copy claim, or one of the timestamps of a
  * membership entry. Items are identified by their value, so a new heartbeat or a renewed claim is a new item.
  */
 type Item = string | HostTimestamp;
@@ -101,6 +102,9 @@ export class AgeTracker {
       // cannot.
       return state.vectors === undefined || this.#observations.has(key) ? undefined : state.startedAtMs;
     }
+    const join = Object.entries(state.joinedAtMs ?? {}).find(([id]) => joinItem(state, id) === key);
+    if (join !== undefined) return this.#observations.has(key) ? undefined : join[1];
+
     const entry = Object.values(state.entries).find(({ lastHeartbeat }) => keyOf(lastHeartbeat) === key);
     return entry === undefined ? undefined : receiptTimeMs(entry);
   }
@@ -116,6 +120,11 @@ export class AgeTracker {
   }
 }
 
+/** The item whose age is the time since the incarnation got its ballot in a membership that has not admitted it yet. */
+export function joinItem({ incarnation }: GuardState, membershipId: string): string {
+  return `${incarnation} joined ${membershipId}`;
+}
+
 function keyOf(item: Item): string {
   return typeof item === 'string' ? item : JSON.stringify(item);
 }
@@ -129,6 +138,7 @@ function collectStoredAges(state: GuardState, claim: string): ReadonlyMap<string
     // The age that is tracked for this item is that of the membership.
     storedAges.set(keyOf(activeFor), activeFor);
   }
+  for (const id of Object.keys(state.joinedAtMs ?? {})) storedAges.set(joinItem(state, id), UNKNOWN_AGE);
   // The incarnation comes last, because its bound uses those of the heartbeats.
   storedAges.set(state.incarnation, state.incarnationAge);
   return storedAges;

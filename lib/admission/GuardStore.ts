@@ -31,11 +31,19 @@ import {
   type GuardReading,
   hasExpired,
   hasExpiredByMasterClock,
+  minTenureMs,
   toMasterView,
 } from './guardReading';
 import { type EntryChange, type Heartbeat, isHeartbeatDue, withHeartbeat, withReceipts } from './heartbeat';
 import { hostTimestamp } from './hostClock';
-import { isCurrentIncarnation, startFirstIncarnation, stateAfterRestart, stateAfterReturn } from './incarnation';
+import {
+  isCurrentIncarnation,
+  isIdleRestart,
+  startFirstIncarnation,
+  stateAfterRestart,
+  stateAfterReturn,
+} from './incarnation';
+import type { CopyScope } from './LockCopier';
 import {
   confirmedAgeMs,
   findOverlapping,
@@ -93,6 +101,8 @@ export class GuardStore {
   readonly #quarantine: QuarantinePolicy;
   /** Whether `membership.guardMs` comes from the masters, and not from this process's configuration. */
   #knowsStoredGuard = false;
+  /** Set once a source has denied our ACL user the keys outside of our `key_prefix`. */
+  #isLimitedToPrefix = false;
   /** Every acquire needs this, so it is cached until the next reading. */
   #overlapping: readonly OverlappingMembership[] | null = null;
 
@@ -114,6 +124,17 @@ export class GuardStore {
   continueFrom(previous: GuardStore): void {
     this.followsActiveMembership = previous.wasSeenActive || previous.followsActiveMembership;
     this.#quarantine.continueFrom(previous.#quarantine, previous.membership);
+  }
+
+  /** Normally the locks under all key prefixes are copied, so that one copy serves every process of the membership. */
+  get copyScope(): CopyScope {
+    const { id, prefixScopedId, keyPrefix } = this.membership;
+    return this.#isLimitedToPrefix ? { entryId: prefixScopedId, keyPrefix } : { entryId: id, keyPrefix: '' };
+  }
+
+  /** Each scope has its own copy claim, so later readings contain that of our prefix. */
+  limitCopiesToPrefix(): void {
+    this.#isLimitedToPrefix = true;
   }
 
   // Conclusions from the last readings
@@ -146,8 +167,14 @@ export class GuardStore {
     return [id, prefixScopedId].find((entryId) => guardState.entries[entryId]?.status === 'admitted') ?? null;
   }
 
+  /** See {@link minTenureMs}. */
+  minTenureMs(reading: GuardReading): number {
+    return minTenureMs(reading, this.membership);
+  }
+
   viewOf(reading: GuardReading): MasterView {
     return toMasterView(reading, {
+      membership: this.membership,
       id: this.masterIdOf(reading.master),
       quarantineLengthMs: this.quarantineLengthMs,
       ballot: this.vectors.ballotOf(reading),
@@ -193,7 +220,7 @@ export class GuardStore {
     const { master, server, runScript, signal } = context;
     for (;;) {
       signal.throwIfAborted();
-      const stored = await readGuardRecord(master.address, runScript, this.membership, server);
+      const stored = await readGuardRecord(master.address, runScript, this.membership, server, this.copyScope.entryId);
       const record = await this.#withCurrentIncarnation(context, stored);
       if (record === null) continue;
       const reading = await this.#toReading(context, record, record.state);
@@ -224,7 +251,11 @@ export class GuardStore {
 
     const isEmpty = record.stateText === '' && !record.isUsedByFormat1;
     const started = isEmpty ? startFirstIncarnation(server) : stateAfterRestart(state, server, this.isDurable);
-    const nextState = { ...started, startedAtMs: started.startedAtMs ?? record.time.clockMs };
+    const nextState = {
+      ...started,
+      startedAtMs: started.startedAtMs ?? record.time.clockMs,
+      idleRestart: isIdleRestart(record, server) ? started.incarnation : undefined,
+    };
     const isWritten = await compareAndSet({ runScript, record }, nextState);
     // Normally we read again, to get either our own state or that of a process that was faster. But a new record
     // holds nothing except what we wrote, and saving the round trip counts when `open` waits for distant masters.
@@ -279,18 +310,18 @@ export class GuardStore {
   #recordReading(reading: GuardReading): GuardReading {
     const { master, signal, record, guardState } = reading;
     const { id, prefixScopedId, legacyId, legacyPrefixScopedId } = this.membership;
-    const entry = guardState.entries[id] ?? guardState.entries[prefixScopedId];
-    const legacyEntry = guardState.entries[legacyId] ?? guardState.entries[legacyPrefixScopedId];
-    if (entry !== undefined && entry.status !== 'pending') {
+    const entry = findActiveEntry(guardState, [id, prefixScopedId]);
+    const legacyEntry = findActiveEntry(guardState, [legacyId, legacyPrefixScopedId]);
+    if (entry !== undefined) {
       this.wasSeenActive = true;
       this.#useStoredGuard(record.guardMs ?? entry.guardMs);
-    } else if (!this.wasSeenActive && legacyEntry !== undefined && legacyEntry.status !== 'pending') {
+    } else if (!this.wasSeenActive && legacyEntry !== undefined) {
       // Inherit the guard from the entry of the earlier release. Otherwise `redlock status` without the service's
       // options could create our entry with the default guard, on masters that hold much longer locks.
       this.followsActiveMembership = true;
       this.#useStoredGuard(record.guardMs ?? legacyEntry.guardMs);
     }
-    if (entry?.status === 'admitted') this.#quarantine.onSeenAdmitted(master);
+    if (this.admittedIdOf(reading) !== null) this.#quarantine.onSeenAdmitted(master);
     this.#overlapping = null;
     // A late reply on an abandoned connection must not replace the reading of the current one.
     if (!signal.aborted) this.#lastReadings.set(master, reading);
@@ -447,6 +478,7 @@ export class GuardStore {
       settings: {
         guardMs,
         quarantineMs: status === 'admitted' ? undefined : this.#quarantine.lengthToStoreMs(entry, guardMs),
+        wasSeenActive: (status ?? 'pending') === 'pending' && this.wasSeenActive ? true : undefined,
         replicatedMembers: collectReplicatedMembers(this.masters, this.readings),
       },
       durableAtMs: this.#durableAtMs(reading),
@@ -514,6 +546,15 @@ export class GuardStore {
     if (durableAtMs === undefined) return undefined;
     return Math.abs(clockMs - durableAtMs) < membershipExpiryMs(this.quarantineLengthMs) ? durableAtMs : undefined;
   }
+}
+
+/**
+ * The first of these entries that shows its membership to be active. All of them must be looked at: a master that was
+ * restored for one key prefix has an admitted entry for that prefix, and still the pending one for all keys.
+ */
+function findActiveEntry({ entries }: GuardState, ids: readonly MembershipId[]): MembershipEntry | undefined {
+  const ownEntries = ids.flatMap((id) => entries[id] ?? []);
+  return ownEntries.find((entry) => entry.status !== 'pending') ?? ownEntries.find((entry) => entry.wasSeenActive);
 }
 
 /** Replaces the guard state. Resolves to false if any process has changed it since the reading. */

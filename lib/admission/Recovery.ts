@@ -18,10 +18,12 @@ import {
   type DeferredAdmission,
   hasKeptFencingCounter,
   hasReceivedCopy,
+  looksUnused,
+  mayBeNewOrLost,
 } from './admissionRules';
 import type { GuardReading } from './guardReading';
 import type { GuardStore } from './GuardStore';
-import { type CopyScope, LockCopier } from './LockCopier';
+import { LockCopier } from './LockCopier';
 import { blockingSetSize } from './membership';
 import { planImmediateAdmission, planRecovery, type RemainingWaits } from './recoveryPlan';
 
@@ -35,10 +37,20 @@ const QUARANTINE_POLL_INTERVAL_MS = 1_000;
 /** Masters that are started together are expected to come up within this time of each other. */
 const STARTUP_SPREAD_MS = 1_000;
 
+/** A master with more keys than this takes dozens of round trips to scan, which a short-lived process may not outlast. */
+const MAX_QUICK_SCAN_KEYS = 10_000;
+
 const MAY_HAVE_LOST_LOCKS = 'may have lost locks';
 const RESTORING = `${MAY_HAVE_LOST_LOCKS}; restoring them from the other masters`;
 const NEEDS_MAJORITY =
   'is new or has lost data, and a majority of the masters must be reachable to tell which; check the others';
+const NEW_OR_LOST =
+  'is either new or has lost its data, and a master that cannot be reached may know which. ' +
+  'If the masters are new, start the missing one, or take a first lock to set them up without it. ' +
+  'If they have been in use, locks may still be held: bring the missing master back, ' +
+  'or start no new process until options.restart_guard has passed';
+const AWAITS_NEW_OR_LOST =
+  'is not in use, and another master is either new or has lost its data; bring back the master that cannot be reached';
 
 const WAIT_DESCRIPTIONS: Readonly<Record<DeferredAdmission, string>> = {
   'copy-locks': `${MAY_HAVE_LOST_LOCKS}, and too few masters are ready to restore them`,
@@ -60,6 +72,8 @@ interface Survey {
   readonly arePeersUnchanged: boolean;
   /** Whether some other master was unreachable, or still at the start of its own admission. */
   readonly isPeerMissing: boolean;
+  /** The other masters that were still at the start of their own admission. */
+  readonly startingPeers: readonly Master[];
 }
 
 export class Recovery {
@@ -79,15 +93,17 @@ export class Recovery {
    * third. The client may have the default d of 0.01 even if ours is lower. The last 4 ms allow for rounding.
    */
   readonly #copyDelayMs: number;
-  /** Set once a source has denied our ACL user the keys outside of our `key_prefix`. */
-  #isLimitedToPrefix = false;
 
-  /** @param startupDeadlineMs until this time on the monotonic clock, masters that are missing may just be starting */
+  /**
+   * @param startupDeadlineMs until this time on the monotonic clock, masters that are missing may just be starting
+   * @param isOnlyLooking see `AdmissionOwner.isOnlyLooking`
+   */
   constructor(
     private readonly masters: readonly Master[],
     private readonly store: GuardStore,
     driftFactor: number,
     private readonly startupDeadlineMs: number,
+    private readonly isOnlyLooking: boolean,
   ) {
     this.#copier = new LockCopier(masters);
     this.#copyDelayMs = ROUND_LIMIT_MS * (1 + 3 * Math.max(0.01, driftFactor)) + 4;
@@ -106,8 +122,9 @@ export class Recovery {
    */
   async step(candidate: GuardReading): Promise<void> {
     const remaining = this.#remainingWaits(candidate);
-    // Once the quarantine is over, the admission needs no copy, so another process's claim must not delay it.
-    if (remaining.quarantineMs > 0 && this.#copier.isClaimedByOther(candidate)) {
+    // This applies after the quarantine too. An admission would end the other process's copy, and the candidate would
+    // never get the remaining run markers.
+    if (this.#copier.isClaimedByOther(candidate)) {
       // Most copies are over within milliseconds, so the polls start short and grow with the time spent waiting.
       const delayMs = Math.min(
         POLL_INTERVAL_MS,
@@ -128,12 +145,23 @@ export class Recovery {
 
   // Reading
 
-  #remainingWaits({ guardState, ageTracker }: GuardReading): RemainingWaits {
-    const incarnationAgeMs = ageTracker.minAgeMs(guardState.incarnation);
-    return {
-      copyDelayMs: this.#copyDelayMs - incarnationAgeMs,
-      quarantineMs: Math.max(this.#copyDelayMs, this.store.quarantineLengthMs) - incarnationAgeMs,
-    };
+  #remainingWaits(candidate: GuardReading): RemainingWaits {
+    const tenureMs = this.store.minTenureMs(candidate);
+    return { copyDelayMs: this.#copyDelayMs - tenureMs, quarantineMs: this.#quarantineLengthMs - tenureMs };
+  }
+
+  get #quarantineLengthMs(): number {
+    return Math.max(this.#copyDelayMs, this.store.quarantineLengthMs);
+  }
+
+  /**
+   * Whether to give up on copying from a peer. Each process starts a copy from the beginning, so if the peer also holds a
+   * large cache and all processes are short-lived, no copy ever ends. We assume so once the quarantine has been over for as
+   * long as it lasted. Only locks whose TTL exceeds the guard, such as run markers, are then missing on the candidate.
+   */
+  #isCopyOverdue({ quarantineMs }: RemainingWaits, { master, server }: GuardReading): boolean {
+    const keyCount = server.keyCounts.get(master.endpoint.db) ?? 0;
+    return quarantineMs <= -this.#quarantineLengthMs && keyCount > MAX_QUICK_SCAN_KEYS;
   }
 
   #isAnyPeerUnread(candidate: GuardReading): boolean {
@@ -148,11 +176,22 @@ export class Recovery {
     // Also taken before. A peer that is admitted meanwhile may be too late to be a source in this step, and must then
     // count as missing. Otherwise we would report a quarantine just before the copy becomes possible.
     const isPeerMissing = this.masters.some((master) => master !== candidate.master && !isConnected(master.state));
+    const startingPeers = this.masters.filter((master) => master !== candidate.master && isStarting(master.state));
     const previousStates = new Set(this.store.readings.map(({ record }) => record.stateText));
 
     const peers = await this.store.readPeers(candidate);
     const arePeersUnchanged = peers.every(({ record }) => previousStates.has(record.stateText));
-    return { candidate, peers, remaining, wasSeenActive, arePeersUnchanged, isPeerMissing };
+    return { candidate, peers, remaining, wasSeenActive, arePeersUnchanged, isPeerMissing, startingPeers };
+  }
+
+  /**
+   * The admissions of a process that has just started run side by side, so a peer that is about to be ready may not be a
+   * source yet. Two masters never wait for each other this way, because only one that has never served waits, and only
+   * for one that has.
+   */
+  #isSourceStarting({ candidate, peers, startingPeers }: Survey): boolean {
+    const hasServed = (reading: GuardReading): boolean => this.store.viewOf(reading).hasServed;
+    return !hasServed(candidate) && peers.some((peer) => startingPeers.includes(peer.master) && hasServed(peer));
   }
 
   /**
@@ -170,7 +209,7 @@ export class Recovery {
     const { store } = this;
     const { membership, overlapping } = store;
     // A peer that is admitted only for our key prefix is good enough only for a copy of that prefix.
-    const usableIds = [membership.id, this.#copyScope.entryId];
+    const usableIds = [membership.id, store.copyScope.entryId];
     const usable = noted
       .filter((peer) => peer.master.state.kind === 'ready' && usableIds.includes(store.admittedIdOf(peer) ?? ''))
       // The order is random, so that a source that cannot be read is not chosen again and again.
@@ -187,12 +226,6 @@ export class Recovery {
     return covering ?? (reason === 'copy-locks' ? blockingSet : null);
   }
 
-  /** Normally the locks under all key prefixes are copied, so that one copy serves every process of the membership. */
-  get #copyScope(): CopyScope {
-    const { id, prefixScopedId, keyPrefix } = this.store.membership;
-    return this.#isLimitedToPrefix ? { entryId: prefixScopedId, keyPrefix } : { entryId: id, keyPrefix: '' };
-  }
-
   // Planning and executing
 
   /** Admits the candidate if the guard records allow it, and otherwise continues with its recovery. */
@@ -200,6 +233,15 @@ export class Recovery {
     const { candidate, peers, wasSeenActive, arePeersUnchanged } = survey;
     const { store } = this;
     const { membership } = store;
+    if (
+      this.isOnlyLooking &&
+      !store.wasSeenActive &&
+      mayBeNewOrLost(membership, store.viewsOf([candidate, ...peers]))
+    ) {
+      const message = looksUnused(store.viewOf(candidate)) ? NEW_OR_LOST : AWAITS_NEW_OR_LOST;
+      return this.#reportAndSleep(candidate, 'quarantined', message, QUARANTINE_POLL_INTERVAL_MS);
+    }
+
     const plan = planImmediateAdmission({
       decision: decideAdmission(membership, store.viewOf(candidate), store.viewsOf(peers), wasSeenActive),
       ballot: store.vectors.ballotOf(candidate),
@@ -244,13 +286,16 @@ export class Recovery {
     const noted = await store.note(candidate, peers);
 
     const mayBeNew = guardState.origin === 'pristine';
+    const sources = this.#chooseSources(candidate, noted, reason);
     const plan = planRecovery({
       reason,
       remaining,
       mayBeNew,
       reachableCount: 1 + peers.length,
       membershipSize: store.membership.members.length,
-      sources: this.#chooseSources(candidate, noted, reason),
+      sources,
+      isCopyOverdue: sources?.some((source) => this.#isCopyOverdue(remaining, source)) ?? false,
+      isSourceStarting: this.#isSourceStarting(survey),
     });
 
     switch (plan.kind) {
@@ -260,6 +305,8 @@ export class Recovery {
         return this.#reportWait(survey, reason, Math.max(0, ...store.overlapping.map((other) => other.maxWaitMs)));
       case 'await-copy-delay':
         return this.#awaitCopyDelay(survey);
+      case 'await-sources':
+        return this.#sleep(candidate, MIN_POLL_INTERVAL_MS);
       case 'copy':
         return this.#copyOrFallBack(survey, plan.sources);
       case 'end-quarantine':
@@ -279,16 +326,19 @@ export class Recovery {
     return wasUsed && guardState.origin === 'pristine' ? { ...guardState, origin: 'data-loss' } : guardState;
   }
 
-  /** A copy that keeps failing must not block the candidate for longer than a quarantine would. */
+  /**
+   * A copy that keeps failing must not block the candidate for longer than a quarantine would. A copy that was overtaken
+   * by another process or by a change on the masters has not failed, and the next step decides afresh.
+   */
   async #copyOrFallBack(survey: Survey, sources: readonly GuardReading[]): Promise<void> {
     const { candidate, remaining } = survey;
     try {
       if (await this.#copyAndAdmit(survey, sources)) return;
     } catch (error) {
       this.#handleCopyError(candidate, error);
+      if (remaining.quarantineMs <= 0) return this.#endQuarantine(survey);
     }
-    if (remaining.quarantineMs <= 0) return this.#endQuarantine(survey);
-    return this.#sleep(candidate, Math.min(POLL_INTERVAL_MS, remaining.quarantineMs));
+    return this.#sleep(candidate, POLL_INTERVAL_MS);
   }
 
   /** Returns whether the copy is complete, and the candidate's guard record says so. */
@@ -298,7 +348,7 @@ export class Recovery {
     // A running process reports the data loss. One that is just opening waits for the copy, which is usually quick.
     if (candidate.master.state.kind !== 'connecting') report(candidate, 'recovering', RESTORING);
     const onProgress = (count: number): void => report(candidate, 'recovering', `${RESTORING}, ${count} so far`);
-    if (!(await this.#copier.copy(candidate, this.#copyScope, sourceMasters, onProgress))) return false;
+    if (!(await this.#copier.copy(candidate, store.copyScope, sourceMasters, onProgress))) return false;
 
     // The copy took time. Meanwhile the candidate may have lost data again, or another membership may have appeared.
     const peers = await store.readPeers(candidate);
@@ -308,7 +358,7 @@ export class Recovery {
 
     // The sources were read after the note, so they have every fencing token that the previous server helped to issue.
     const fencingFloor = store.fencingFloorFrom(peers, sources);
-    const { entryId } = this.#copyScope;
+    const { entryId } = store.copyScope;
     const coveringSources = remaining.copyDelayMs <= 0 ? store.viewsOf(sources) : [];
     return coversOverlapping(coveringSources, store.viewOf(current), store.overlapping)
       ? store.markAdmitted(current, entryId, [], fencingFloor)
@@ -322,25 +372,27 @@ export class Recovery {
     // If the candidate itself fails, its `Master` must reconnect. A key that holds other data is no reason for that:
     // the key may expire or be deleted.
     if (!isFromSource && error.kind !== 'foreign-key') throw error;
-    if (isFromSource && error.kind === 'no-permission' && isKeySpecific(error.message)) this.#isLimitedToPrefix = true;
+    if (isFromSource && error.kind === 'no-permission' && isKeySpecific(error.message))
+      this.store.limitCopiesToPrefix();
 
     const failure = `restoring them failed and will be retried: ${error.address}: ${error.message}`;
     report(candidate, 'recovering', `${MAY_HAVE_LOST_LOCKS}; ${failure}`);
   }
 
   /** Admits a candidate whose lost locks have all expired. */
-  async #endQuarantine({ candidate, peers }: Survey): Promise<void> {
+  async #endQuarantine({ candidate, peers, remaining }: Survey): Promise<void> {
     const { store } = this;
     // Locks whose TTL exceeds the guard may still be held. Copy what the ready peers have, but do not depend on it.
-    const readyPeers = peers.map(({ master }) => master).filter(({ state }) => state.kind === 'ready');
-    await Promise.allSettled(readyPeers.map((peer) => this.#copier.copy(candidate, this.#copyScope, [peer])));
+    const sources = peers.filter((peer) => peer.master.state.kind === 'ready' && !this.#isCopyOverdue(remaining, peer));
+    await Promise.allSettled(sources.map(({ master }) => this.#copier.copy(candidate, store.copyScope, [master])));
 
     const current = await store.read(candidate);
     if (current.guardState.incarnation !== candidate.guardState.incarnation) return;
+    if (this.#copier.isClaimedByOther(current)) return;
     // Fencing tokens do not expire, and the candidate may have been the last master to know the highest one. So its
     // counter continues from ahead of its clock, for the reason given at `canRecoverFencingToken`.
     const fencingFloor = { ...store.fencingFloorFrom(peers), isAboveClock: true };
-    await store.markAdmitted(current, this.#copyScope.entryId, [], fencingFloor);
+    await store.markAdmitted(current, store.copyScope.entryId, [], fencingFloor);
   }
 
   // Waiting

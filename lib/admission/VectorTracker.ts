@@ -4,7 +4,7 @@
  */
 import type { Master } from '../master/Master';
 import type { Ballot, CrashVector } from '../protocol/guardRecord';
-import { ballotFor, incarnationOf, newerBallots } from './crashVector';
+import { ballotFor, hasBallot, incarnationOf, newerBallots } from './crashVector';
 import type { GuardReading } from './guardReading';
 import type { MasterId, Membership } from './membership';
 
@@ -37,12 +37,18 @@ export class VectorTracker {
     return incarnationOf(this.#vector[this.#idOf(master)]) === guardState.incarnation;
   }
 
-  /** Whether the server's incarnation has a ballot, and we know a higher one. One without a ballot is simply new. */
+  /**
+   * Whether the server's incarnation has a ballot, but not the highest one that we know for this master. One without a
+   * ballot is simply new.
+   *
+   * The ballot may be that of another master. Suppose that the name of B moves to the server that A has just left. That
+   * server's entry still says that it is admitted, but it has the locks of A, and not those of B.
+   */
   isSuperseded(server: Server): boolean {
-    const masterId = this.#idOf(server.master);
-    const { incarnation } = server.guardState;
-    const hasBallot = this.storedOn(server).some((vector) => incarnationOf(vector[masterId]) === incarnation);
-    return hasBallot && !this.isCurrent(server);
+    const { id, prefixScopedId } = this.membership;
+    return (
+      (hasBallot(server.guardState, id) || hasBallot(server.guardState, prefixScopedId)) && !this.isCurrent(server)
+    );
   }
 
   /** The vectors on a server that concern our locks: that of the whole membership, and that of our key prefix. */

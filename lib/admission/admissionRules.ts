@@ -123,13 +123,19 @@ function chooseFounders(
   // Fewer than a majority cannot show that the membership is unused: the unreachable masters may be serving it.
   if (views.length < majority(size) || isActive(membership.id, views)) return [];
 
+  const outsiders = views.filter((view) => !overlapping.some((other) => other.possibleMembers.has(view.id)));
+
+  // Idle masters have no entries, like new ones. But they still have the run markers, which outlive the heartbeats, and
+  // the fencing counter. Founders get no copy, so if these masters are enough, the others must copy from them.
+  const served = outsiders.filter((view) => view.hasServed);
+  if (served.length >= blockingSetSize(size)) return served.map((view) => view.ballot);
+
   // One empty master may have lost its data. An empty majority outside of all overlapping memberships is taken to be a
   // new installation, which may also include masters that already serve an unrelated membership. This is a heuristic,
   // and can grant a held lock of ABC in two situations if C, which still has its data, is unreachable:
   // - A and B have lost their data together.
   // - B has lost its data, and A was cut off from all of our processes until its entry expired.
   // See docs/internals/protocol.md, "Assumptions".
-  const outsiders = views.filter((view) => !overlapping.some((other) => other.possibleMembers.has(view.id)));
   const isNewInstallation = outsiders.filter((view) => view.isPristine).length >= majority(size);
 
   const idleMasters = outsiders.length === size ? findIdleFounders(views) : [];
@@ -145,13 +151,29 @@ function chooseFounders(
 }
 
 /**
+ * Whether the masters that can be reached may be new, or may have lost locks that only an unreachable master knows of. A
+ * process that wants a lock has to guess ({@link chooseFounders}). One that only looks at the masters need not.
+ */
+export function mayBeNewOrLost(membership: Membership, views: readonly MasterView[]): boolean {
+  const size = membership.members.length;
+  const inUse = views.filter((view) => view.hasServed || isAdmittedAnywhere(view));
+  return views.length < size && inUse.length < blockingSetSize(size) && views.some(looksUnused);
+}
+
+/** Whether a master is new or has lost everything, as far as our membership can tell. */
+export function looksUnused(view: MasterView): boolean {
+  return view.isPristine && !view.hasServed;
+}
+
+/**
  * The masters that can be founders although they have restarted, because nobody has used them for a guard period.
  * Without this rule, a nightly job would be the first to notice the restarts of the day, and would have to wait out a
- * quarantine that began only then.
+ * quarantine that began only then. So would a service on a laptop in the morning.
  *
- * A live lock has left a heartbeat on a majority. If a majority has been running for longer than any lock lives, one of
- * them still has that heartbeat. Uptime alone proves nothing, because a server can be restored from a backup and put
- * into use hours later. So every member must have been read, and the membership must be active on none.
+ * A live lock has left a heartbeat on a majority. A master still has that heartbeat if it has been running for longer than
+ * any lock lives, or if it has replayed its append-only file. If that is true of a majority, we would see the heartbeat.
+ * Neither is proof on its own, because a server can be restored from a backup. So every member must have been read, and
+ * the membership must be active on none.
  *
  * @param views all members
  */
@@ -160,26 +182,27 @@ function findIdleFounders(views: readonly MasterView[]): readonly MasterView[] {
   // A key that marks a daily job as done outlives the heartbeats, and founders get no copy of it. So if enough masters
   // have old incarnations, only those become founders (`hasAllGrantedLocks`), and the restarted ones copy from them.
   const canCopy = views.filter((view) => view.hasOutlivedGuard).length >= blockingSetSize(views.length);
-  // Even a pending entry shows that a process has started a quarantine, for example after a flush of all masters.
-  const isAwaited = views.some(
-    ({ guardState }) => guardState.origin !== 'pristine' && Object.keys(guardState.entries).length > 0,
-  );
+  // Even a pending entry shows that a process has started a quarantine, for example after a flush of all masters. After an
+  // idle restart, it only shows that a process has been waiting for the other masters to start.
+  const isAwaited = views.some(({ guardState, hasRestartedIdle }) => {
+    return guardState.origin !== 'pristine' && !hasRestartedIdle && Object.keys(guardState.entries).length > 0;
+  });
   // If one server carries a quorum of voting slots, a single failover can lose both a lock and its heartbeat.
   const runIds = views.map(({ guardState }) => guardState.runId);
   const hasQuorumOnOneServer = runIds.some((runId) => runIds.filter((other) => other === runId).length >= quorum);
   if (canCopy || isAwaited || hasQuorumOnOneServer) return [];
 
-  const longRunning = views.filter((view) => view.hasRunForGuard);
-  return longRunning.length >= quorum ? longRunning : [];
+  const withHeartbeats = views.filter((view) => view.hasRunForGuard || view.hasRestartedIdle);
+  return withHeartbeats.length >= quorum ? withHeartbeats : [];
 }
 
 /** Whether a founder still has its fencing counter. One that was merely idle may have lost it in a restart. */
 export function hasKeptFencingCounter(founder: MasterView): boolean {
-  return founder.isPristine || isAdmittedAnywhere(founder);
+  return founder.isPristine || founder.hasServed || isAdmittedAnywhere(founder);
 }
 
 /**
- * Whether a master that already serves other memberships has every live lock that it ever granted.
+ * Whether a master that has been in use before has every live lock that it ever granted.
  *
  * Example: when ABC is changed to ABD, A and B are admitted for ABC, so they can found ABD without a copy.
  */
@@ -188,8 +211,11 @@ function hasAllGrantedLocks(
   view: MasterView,
   overlapping: readonly OverlappingMembership[],
 ): boolean {
-  if (!isAdmittedAnywhere(view)) return false;
-  if (view.hasOutlivedGuard) return true;
+  const itsMemberships = overlapping.filter((other) => other.possibleMembers.has(view.id));
+  // An old incarnation has lost no live lock. But if none of the memberships that list it has ever used it, the master's
+  // name may just have moved to this server, and their locks are on the previous one.
+  const isKnownToThem = itsMemberships.length === 0 || itsMemberships.some((other) => isActive(other.id, [view]));
+  if (view.hasOutlivedGuard && isKnownToThem) return true;
   // An earlier release has admitted it for the very same masters.
   if (isFullyAdmitted(view.guardState.entries[membership.legacyId])) return true;
 
@@ -197,7 +223,6 @@ function hasAllGrantedLocks(
   // that we are ABC, that A and B have just lost their data, and that processes with ABDE have restored them from D and
   // E. Both are admitted for ABDE, yet lack our locks. That cannot happen if the common masters are a majority of both
   // memberships, because every copy then reads at least one of our masters. A and B are only half of ABDE.
-  const itsMemberships = overlapping.filter((other) => other.possibleMembers.has(view.id));
   return (
     itsMemberships.some((other) => other.sharesMajority) &&
     itsMemberships.every((other) => isFullyAdmitted(view.guardState.entries[other.id]))

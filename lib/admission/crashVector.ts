@@ -10,13 +10,18 @@
  * of the other masters. That write is the **note**. A process that has read it knows that the old server is
  * **superseded**, and stops counting its votes. See docs/internals/protocol.md, "Crash vectors".
  */
-import type { Ballot, CrashVector, Incarnation } from '../protocol/guardRecord';
+import type { Ballot, CrashVector, GuardState, Incarnation } from '../protocol/guardRecord';
 
 /** A ballot is a number followed by an incarnation. The number has a fixed width, so ballots compare as strings. */
 const BALLOT_DIGITS = 15;
 
 export function incarnationOf(ballot: Ballot | undefined): Incarnation | undefined {
   return ballot?.slice(BALLOT_DIGITS);
+}
+
+/** Whether a heartbeat under this id has given the incarnation a ballot, for any master. */
+export function hasBallot({ incarnation, vectors }: GuardState, membershipId: string): boolean {
+  return Object.values(vectors?.[membershipId] ?? {}).some((ballot) => incarnationOf(ballot) === incarnation);
 }
 
 /**

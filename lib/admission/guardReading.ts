@@ -6,12 +6,14 @@ import type { Master, RunScript } from '../master/Master';
 import type { ServerInfo } from '../master/ServerInfo';
 import type { Ballot, GuardState, MembershipEntry } from '../protocol/guardRecord';
 import type { GuardRecord } from '../protocol/guardScripts';
-import { type AgeTracker, receiptTimeMs } from './AgeTracker';
+import { type AgeTracker, joinItem, receiptTimeMs } from './AgeTracker';
+import { hasBallot } from './crashVector';
 import { isRecorded } from './hostClock';
 import {
   heartbeatIntervalMs,
   type MasterId,
   type MasterView,
+  type Membership,
   membershipExpiryMs,
   type MembershipId,
 } from './membership';
@@ -40,6 +42,7 @@ export interface GuardReading extends AdmissionContext {
 
 /** What this process knows about a master apart from that master's own guard record. */
 interface ViewContext {
+  readonly membership: Membership;
   readonly id: MasterId;
   readonly quarantineLengthMs: number;
   readonly ballot: Ballot;
@@ -77,19 +80,22 @@ function entryExpiryMs(entry: MembershipEntry, record: GuardRecord): number {
 
 export function toMasterView(reading: GuardReading, context: ViewContext): MasterView {
   const { record, guardState, ageTracker } = reading;
-  const { id, ballot, quarantineLengthMs, wasReplicated, followsActiveMembership } = context;
+  const { membership, id, ballot, quarantineLengthMs, wasReplicated, followsActiveMembership } = context;
   const statuses = Object.values(guardState.entries).map((entry) => entry.status);
 
   const incarnationAgeMs = ageTracker.minAgeMs(guardState.incarnation);
   const mayLackHeartbeats = incarnationAgeMs < 2 * heartbeatIntervalMs(quarantineLengthMs);
   const mayHaveUnannouncedLocks = record.isUsedByFormat1 || followsActiveMembership;
   const mayBeNew = guardState.origin === 'pristine' && !mayHaveUnannouncedLocks;
+  const hasOutlivedGuard = incarnationAgeMs >= quarantineLengthMs;
   return {
     id,
     guardState,
     ballot,
-    hasOutlivedGuard: incarnationAgeMs >= quarantineLengthMs,
+    hasOutlivedGuard,
+    hasServed: hasServed(guardState, membership, hasOutlivedGuard),
     hasRunForGuard: minUptimeMs(reading) >= quarantineLengthMs && !mayHaveUnannouncedLocks,
+    hasRestartedIdle: guardState.idleRestart === guardState.incarnation && !mayHaveUnannouncedLocks,
     wasRecentlyReset: mayLackHeartbeats && !statuses.includes('admitted'),
     // A replica that was restarted as a master without its data has no guard record that could reveal the change.
     mayBePromoted: guardState.origin === 'promotion' || wasReplicated,
@@ -97,6 +103,33 @@ export function toMasterView(reading: GuardReading, context: ViewContext): Maste
     activeForMs: membershipAges(reading),
     heartbeatAgeMs: heartbeatAges(reading),
   };
+}
+
+/**
+ * A master that has a ballot and no longer waits for its admission has been admitted. It gets a ballot under the
+ * prefix-scoped id only together with the locks of that prefix.
+ *
+ * Earlier releases do not store that a master is waiting. So an entry that is not admitted counts against the master until
+ * it has expired, or until the locks that the master may have lost have.
+ */
+function hasServed(state: GuardState, { id, prefixScopedId }: Membership, hasOutlivedGuard: boolean): boolean {
+  const hasServedPrefix = prefixScopedId !== id && hasBallot(state, prefixScopedId);
+  const hasServedAll = hasBallot(state, id) && state.joinedAtMs?.[id] === undefined;
+  const mayBeWaiting = id in state.entries && state.entries[id]?.status !== 'admitted' && !hasOutlivedGuard;
+  return (hasServedPrefix || hasServedAll) && !mayBeWaiting;
+}
+
+/**
+ * A lower bound on the time for which this incarnation has stood for its master in our membership. A quarantine and the
+ * copy delay count from the start of that time.
+ *
+ * The age of the incarnation would not do. If a master's name moves to a server that others have used for days, that
+ * server has an old incarnation, and yet lacks the locks that the previous server granted a moment ago.
+ */
+export function minTenureMs({ guardState, ageTracker }: GuardReading, { id, prefixScopedId }: Membership): number {
+  if (!hasBallot(guardState, id) && !hasBallot(guardState, prefixScopedId)) return 0;
+  const isWaiting = guardState.joinedAtMs?.[id] !== undefined;
+  return ageTracker.minAgeMs(isWaiting ? joinItem(guardState, id) : guardState.incarnation);
 }
 
 /** Redis reports its uptime as a difference of whole seconds, which can be up to a second too high. */

@@ -12,7 +12,7 @@ import {
   type HostTimestamp,
   type MembershipEntry,
 } from '../protocol/guardRecord';
-import { mergeVectors, newerBallots } from './crashVector';
+import { hasBallot, mergeVectors, newerBallots } from './crashVector';
 import { isRecorded } from './hostClock';
 import { heartbeatIntervalMs, type Membership, type MembershipId } from './membership';
 
@@ -32,7 +32,7 @@ export interface Heartbeat {
   /** A lower bound on the age of the membership at `timestamp`. */
   readonly activeForMs: number;
   /** Stored in the entry as they are. */
-  readonly settings: Pick<MembershipEntry, 'guardMs' | 'quarantineMs' | 'replicatedMembers'>;
+  readonly settings: Pick<MembershipEntry, 'guardMs' | 'quarantineMs' | 'wasSeenActive' | 'replicatedMembers'>;
   /** Stored in the guard state as it is. */
   readonly durableAtMs: number | undefined;
 }
@@ -61,7 +61,10 @@ export function isHeartbeatDue(state: GuardState, heartbeat: Heartbeat, lastHear
   const isDurableOutdated = Math.abs((durableAtMs ?? 0) - (state.durableAtMs ?? 0)) >= intervalMs;
   // This is what reveals a failover later.
   const hasFirstReplica = hasReplicas && !state.hadReplicas;
-  return lacksAges || hasOtherGuard || isDurableOutdated || hasFirstReplica || hasNewBallot(state, heartbeat);
+  // Until this is stored, a process that starts now could bootstrap the membership while locks are held.
+  const hasFirstSighting = settings.wasSeenActive === true && entry.wasSeenActive !== true;
+  const hasNews = lacksAges || hasOtherGuard || isDurableOutdated || hasFirstReplica || hasFirstSighting;
+  return hasNews || hasNewBallot(state, heartbeat);
 }
 
 function hasNewBallot(state: GuardState, heartbeat: Heartbeat): boolean {
@@ -101,10 +104,26 @@ export function withHeartbeat(state: GuardState, heartbeat: Heartbeat, change: E
     incarnationAge: { ageMs: Math.floor(heartbeat.incarnationAgeMs), ...timestamp },
     startedAtMs: startTimeToStoreMs(state, heartbeat),
     vectors: { ...state.vectors, ...Object.fromEntries(vectors) },
+    joinedAtMs: joinTimesToStore(state, heartbeat, entry),
     durableAtMs: heartbeat.durableAtMs,
     hadReplicas: state.hadReplicas || heartbeat.hasReplicas,
     entries: { ...state.entries, [entryId]: entry },
   };
+}
+
+/**
+ * An incarnation joins a membership with the heartbeat that gives it its ballot, and the time stays until the admission.
+ * It is stored even if the writer knows of no previous server, because the writer may be unable to reach the masters that
+ * know of one. An admission for one key prefix leaves it in place for the processes with other prefixes.
+ */
+function joinTimesToStore(state: GuardState, heartbeat: Heartbeat, entry: MembershipEntry): GuardState['joinedAtMs'] {
+  const { entryId, masterClockMs } = heartbeat;
+  if (entry.isPrefixScoped) return state.joinedAtMs;
+  if (entry.status !== 'admitted') {
+    return hasBallot(state, entryId) ? state.joinedAtMs : { ...state.joinedAtMs, [entryId]: masterClockMs };
+  }
+  const others = Object.entries(state.joinedAtMs ?? {}).filter(([id]) => id !== entryId);
+  return others.length === 0 ? undefined : Object.fromEntries(others);
 }
 
 /**

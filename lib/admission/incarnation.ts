@@ -12,6 +12,8 @@ import { randomBytes } from 'node:crypto';
 import { isDurable, type ServerInfo } from '../master/ServerInfo';
 import { INCARNATION_LENGTH } from '../protocol/constants';
 import { EMPTY_GUARD_STATE, type GuardState, type MembershipEntry, UNKNOWN_AGE } from '../protocol/guardRecord';
+import type { GuardRecord } from '../protocol/guardScripts';
+import { hasExpiredByMasterClock } from './guardReading';
 
 /**
  * Whether the guard state was written since the server's last restart and promotion. The run id alone is not enough: a
@@ -49,6 +51,21 @@ export function stateAfterRestart(
   const hasKeptData = isDurablePromised && isDurable(server) && !mayBePromoted(previous, server);
   if (hasKeptData) return { ...previous, ...identityOf(server) };
   return startIncarnation(previous, server);
+}
+
+/**
+ * Whether a restart shows that nobody has used the master for a guard. An append-only file lags behind by seconds at most,
+ * so it has a heartbeat for every lock that is still held, unless the membership became active within those seconds. A
+ * snapshot shows nothing of the kind, because it can be of any age.
+ */
+export function isIdleRestart(record: GuardRecord, server: ServerInfo): boolean {
+  const { state } = record;
+  if (state === null || !server.hasReplayedAppendOnlyFile || !isDurable(server) || mayBePromoted(state, server)) {
+    return false;
+  }
+  // A file without entries may have been started just now, after the previous one was lost.
+  const entries = Object.values(state.entries);
+  return entries.length > 0 && entries.every((entry) => hasExpiredByMasterClock(entry, record));
 }
 
 /** The guard state for a master that may have lost data. It is admitted for no membership. */

@@ -51,11 +51,18 @@ export interface MasterView {
   readonly ballot: Ballot;
   /** The incarnation is older than the restart guard, so any lock that the master lost before it has expired. */
   readonly hasOutlivedGuard: boolean;
+  /** The master has been admitted for our membership in this incarnation, even if that entry has expired since. */
+  readonly hasServed: boolean;
   /**
    * The server has been running for longer than the restart guard. This is always false if format 1 has used the
    * master, or if this process follows an earlier membership, because their locks may have left no heartbeat here.
    */
   readonly hasRunForGuard: boolean;
+  /**
+   * The server has restarted from an append-only file in which every heartbeat had expired. This is always false in the
+   * same two cases.
+   */
+  readonly hasRestartedIdle: boolean;
   /** The incarnation is so new that other processes may not have written their heartbeats to it yet. */
   readonly wasRecentlyReset: boolean;
   /** The server may have replaced another one, which may still be granting locks to other memberships. */

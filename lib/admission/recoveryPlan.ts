@@ -49,7 +49,7 @@ export function planImmediateAdmission(facts: AdmissionFacts): AdmissionPlan {
   return { kind: 'admit', founders, isFounder: founders.includes(facts.ballot) };
 }
 
-/** The two waits that start with the candidate's incarnation. A value of 0 or less means that the wait is over. */
+/** The waits that start with the candidate's tenure (`minTenureMs`). A value of 0 or less means that the wait is over. */
 export interface RemainingWaits {
   /** Until a copy also covers the locks of other memberships. */
   readonly copyDelayMs: number;
@@ -67,6 +67,10 @@ export interface RecoveryFacts<Source> {
   readonly membershipSize: number;
   /** The peers to copy from; null if there are too few, or if a copy would not help. */
   readonly sources: readonly Source[] | null;
+  /** Whether the quarantine is long over, and one of the sources is too large to scan quickly. */
+  readonly isCopyOverdue: boolean;
+  /** Whether a peer that has locks for the candidate was still in its own admission, and so could not be a source yet. */
+  readonly isSourceStarting: boolean;
 }
 
 export type RecoveryPlan<Source> =
@@ -76,6 +80,8 @@ export type RecoveryPlan<Source> =
   | { readonly kind: 'await-membership-expiry' }
   /** The sources have the locks of the overlapping memberships, but it is too early to read them. */
   | { readonly kind: 'await-copy-delay' }
+  /** A copy may be possible in a moment. */
+  | { readonly kind: 'await-sources' }
   | { readonly kind: 'copy'; readonly sources: readonly Source[] }
   /** Every lock that the candidate lost has expired, so admit it. */
   | { readonly kind: 'end-quarantine' }
@@ -97,8 +103,10 @@ export function planRecovery<Source>(facts: RecoveryFacts<Source>): RecoveryPlan
 
   // A copy is preferable even after the quarantine, because it also restores locks whose TTL exceeds the guard.
   if (sources !== null) {
+    if (facts.isCopyOverdue) return { kind: 'end-quarantine' };
     const isTooEarly = reason === 'await-other-copy' && remaining.copyDelayMs > 0;
     return isTooEarly ? { kind: 'await-copy-delay' } : { kind: 'copy', sources };
   }
-  return { kind: isQuarantineOver ? 'end-quarantine' : 'stay-quarantined' };
+  if (!isQuarantineOver) return { kind: 'stay-quarantined' };
+  return { kind: facts.isSourceStarting ? 'await-sources' : 'end-quarantine' };
 }

@@ -76,6 +76,7 @@ export function placeholderProof(membership: { readonly id: string; readonly pre
 /**
  * @param membership its `id`, and the ids that earlier releases use for the same masters and key prefix
  * @param server what the server said about itself in the handshake
+ * @param claimId the id of the entry whose copy claim to read
  * @throws MasterError if a newer release has written the record, or if the server has been replaced since the handshake
  */
 export async function readGuardRecord(
@@ -83,10 +84,11 @@ export async function readGuardRecord(
   runScript: RunScript,
   membership: { readonly id: string; readonly legacyId: string; readonly legacyPrefixScopedId: string },
   server: Pick<ServerInfo, 'runId' | 'replicationId'>,
+  claimId = membership.id,
 ): Promise<GuardRecord> {
   const args = [
     membership.legacyPrefixScopedId,
-    CLAIM_FIELD_PREFIX + membershipField(membership.id),
+    CLAIM_FIELD_PREFIX + membershipField(claimId),
     GUARD_OVERRIDE_FIELD_PREFIX + membershipField(membership.legacyId),
     server.replicationId,
   ];

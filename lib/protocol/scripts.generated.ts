@@ -3865,16 +3865,21 @@ if hasUnknownFencingTokens == '1' then
   minFencingToken = math.max(minFencingToken, clockMicros + 60000000)
 end
 local write = { 'hset', guardKey, 'format', '2', 'memory', newState, 'life', incarnation }
+local function addField(name, value)
+  table.insert(write, name)
+  table.insert(write, value)
+end
+if minFencingToken > tonumber(highest or '0') then addField('highest', string.format('%.0f', minFencingToken)) end
+for i = 6, #ARGV, 2 do
+  addField(ARGV[i], ARGV[i + 1])
+  addField('claim' .. ARGV[i], '')
+end
 local result = redis.pcall(unpack(write))
 if type(result) == 'table' then
   if not string.find(result.err, 'OOM', 1, true) then return result end
   redis.pcall('hdel', guardKey, 'none')
   redis.call(unpack(write))
 end
-if minFencingToken > tonumber(highest or '0') then
-  redis.call('hset', guardKey, 'highest', string.format('%.0f', minFencingToken))
-end
-for i = 6, #ARGV, 2 do redis.call('hset', guardKey, ARGV[i], ARGV[i + 1], 'claim' .. ARGV[i], '') end
 return 1
 `,
   writePlainKeys: `--!df flags=allow-undeclared-keys

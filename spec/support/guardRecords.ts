@@ -81,3 +81,11 @@ export function ageHeartbeats(master: Commandable, ms: number): Promise<void> {
     return { ...guardState, entries: Object.fromEntries(older) };
   });
 }
+
+/** Makes a master's incarnation, and the waits for its admission, look this much older by the master's clock. */
+export function ageIncarnation(master: Commandable, ms: number): Promise<void> {
+  return rewriteGuardState(master, ({ startedAtMs = 0, joinedAtMs, ...guardState }) => {
+    const earlier = Object.entries(joinedAtMs ?? {}).map(([id, timeMs]) => [id, timeMs - ms] as const);
+    return { ...guardState, startedAtMs: startedAtMs - ms, joinedAtMs: joinedAtMs && Object.fromEntries(earlier) };
+  });
+}

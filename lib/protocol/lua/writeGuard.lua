@@ -36,18 +36,27 @@ if hasUnknownFencingTokens == '1' then
   minFencingToken = math.max(minFencingToken, clockMicros + MAX_CLOCK_LEAD_MICROS)
 end
 
+-- All fields change in one command. An append-only file stores several commands of a script as a transaction, and some
+-- servers skip those while loading if the default ACL user is off. The heartbeat must survive that, because a file
+-- without live heartbeats is taken as proof that no lock is held.
+local write = { 'hset', guardKey, 'format', GUARD_FORMAT, 'memory', newState, 'life', incarnation }
+local function addField(name, value)
+  table.insert(write, name)
+  table.insert(write, value)
+end
+if minFencingToken > tonumber(highest or '0') then addField('highest', string.format('%.0f', minFencingToken)) end
+for i = 6, #ARGV, 2 do
+  addField(ARGV[i], ARGV[i + 1])
+  -- A change of admission also ends any copy for that membership.
+  addField(CLAIM_FIELD_PREFIX .. ARGV[i], '')
+end
+
 -- A master at its memory limit must still accept a note, or no other master could recover from it. Redis checks
 -- maxmemory only until the first write of a script, and allows an HDEL, even of a field that does not exist.
-local write = { 'hset', guardKey, 'format', GUARD_FORMAT, 'memory', newState, 'life', incarnation }
 local result = redis.pcall(unpack(write))
 if type(result) == 'table' then
   if not string.find(result.err, 'OOM', 1, true) then return result end
   redis.pcall('hdel', guardKey, 'none')
   redis.call(unpack(write))
 end
-if minFencingToken > tonumber(highest or '0') then
-  redis.call('hset', guardKey, 'highest', string.format('%.0f', minFencingToken))
-end
--- A change of admission also ends any copy for that membership, so its claim is cleared.
-for i = 6, #ARGV, 2 do redis.call('hset', guardKey, ARGV[i], ARGV[i + 1], CLAIM_FIELD_PREFIX .. ARGV[i], '') end
 return 1

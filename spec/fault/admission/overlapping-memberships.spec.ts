@@ -11,7 +11,7 @@ import type { MembershipEntry } from '../../../lib/protocol/guardRecord';
 import { membershipField } from '../../../lib/protocol/guardScripts';
 import {
   admissionOf,
-  ageHeartbeats,
+  ageHeartbeats, ageIncarnation,
   guardStateOf,
   membershipIdsOf,
   rewriteGuardState,
@@ -139,6 +139,7 @@ describe('While the memberships ABC and ABD are both active', function () {
     await rewriteGuardState(serverAt(servers, 3), (guardState) => {
       return { ...guardState, origin: 'data-loss', incarnationAge: { ...guardState.incarnationAge, ageMs: GUARD_MS } };
     });
+    await ageIncarnation(serverAt(servers, 3), GUARD_MS);
     cut(proxies.slice(0, 2));
     const warnings: string[] = [];
     const config = { connections: addressesOf(without(2)), options: { ...GENEROUS_TIMEOUTS, ...options } };

@@ -6,7 +6,7 @@ import type { MembershipEntry } from '../../../lib/protocol/guardRecord';
 import { addressesOf, GENEROUS_TIMEOUTS, LONG, type Locks } from '../../support/locks';
 import { RedisServer } from '../../support/RedisServer';
 import { TcpProxy } from '../../support/TcpProxy';
-import { rewriteGuardState } from '../../support/guardRecords';
+import { ageIncarnation, rewriteGuardState } from '../../support/guardRecords';
 import { until } from '../../support/until';
 
 /** Starts fresh servers for each test. Call it in the body of a suite. */
@@ -129,4 +129,13 @@ export async function age(
 /** Makes one attempt, and returns whether the lock was granted, or the error code if the attempt failed. */
 export async function attempt(lock: RedisLock, key: string): Promise<unknown> {
   return lock.tryAcquireLock('123', key, LONG).catch((error: unknown) => (error as { readonly code?: string }).code);
+}
+
+/**
+ * Makes the guard records of these servers look as if this much time had passed without a process. No process may be
+ * running, or it would overwrite the change.
+ */
+export async function letTimePass(servers: readonly RedisServer[], byMs: number): Promise<void> {
+  await age(servers, 'lastHeartbeat', { byMs });
+  for (const server of servers) await ageIncarnation(server, byMs);
 }

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { tokenFactory } from '../../../lib/protocol/token';
 import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../../support/locks';
 import type { Master } from '../../support/Master';
-import { admissionOf, rewriteGuardState } from '../../support/guardRecords';
+import { admissionOf, ageIncarnation, rewriteGuardState } from '../../support/guardRecords';
 import { until } from '../../support/until';
 
 const newToken = tokenFactory('somebody');
@@ -27,10 +27,6 @@ describe('A master that lost its data, if only short jobs use it,', function () 
     await lock.close(null);
   };
 
-  /** Backdates the start of a master's incarnation on the master's clock. */
-  const backdate = (master: Master): Promise<void> =>
-    rewriteGuardState(master, (state) => ({ ...state, startedAtMs: (state.startedAtMs ?? 0) - PAST_GUARD_MS }));
-
   const lose = async (...lost: readonly Master[]): Promise<void> => {
     await runJob();
     await until(() => areAdmitted(masters), 'all masters are admitted');
@@ -52,7 +48,7 @@ describe('A master that lost its data, if only short jobs use it,', function () 
   it("ends its quarantine once the master's clock shows that the guard has passed", async () => {
     const lost = masters.slice(0, 2);
     await lose(...lost);
-    for (const master of lost) await backdate(master);
+    for (const master of lost) await ageIncarnation(master, PAST_GUARD_MS);
     await until(async () => {
       await runJob();
       return areAdmitted(lost);

@@ -4,6 +4,7 @@ import {
   canRecoverFencingToken,
   coversOverlapping,
   decideAdmission,
+  mayBeNewOrLost,
 } from '../../../lib/admission/admissionRules';
 import { findOverlapping, type MasterView } from '../../../lib/admission/membership';
 import { buildEntry, buildView, LEGACY, OTHER, OWN, ownMembership, type ViewOptions } from './guardStates';
@@ -26,6 +27,10 @@ function admittedForPrefix(id: string): MasterView {
 /** A master that has restarted long ago, and that no process has used since. */
 const idle = (id: string, options: ViewOptions = {}): MasterView =>
   buildView(id, { hasRunForGuard: true, guardState: { runId: id }, ...options });
+
+const served = (id: string): MasterView => ({ ...pristine(id), hasServed: true });
+const restartedIdle = (id: string): MasterView =>
+  idle(id, { hasRunForGuard: false, hasRestartedIdle: true, memberships: { [OWN]: 'ABC' }, status: 'pending' });
 
 const admitWith = (...founders: readonly string[]): AdmissionDecision => ({ kind: 'admit', founders });
 const COPY_LOCKS: AdmissionDecision = { kind: 'copy-locks' };
@@ -91,6 +96,27 @@ describe('decideAdmission', () => {
       'does not take masters for idle if one server carries a quorum',
       [idle('A'), idle('B', { guardState: { runId: 'A' } }), idle('C')],
       COPY_LOCKS,
+    ],
+    [
+      'requires a copy for an empty master if a blocking set has served before, although all of them look new',
+      [pristine('A'), served('B'), served('C')],
+      COPY_LOCKS,
+    ],
+    ['bootstraps with the masters that have served before', [served('B'), pristine('A'), served('C')], admitWith('B', 'C')],
+    [
+      'bootstraps with old incarnations that no membership uses',
+      [buildView('A', { hasOutlivedGuard: true }), buildView('B', { hasOutlivedGuard: true })],
+      admitWith('A', 'B'),
+    ],
+    [
+      'requires a copy for an old incarnation that an overlapping membership lists, but has never used',
+      [olderThanGuard('A'), buildView('B', { memberships: { previous: 'ABD' } })],
+      COPY_LOCKS,
+    ],
+    [
+      'bootstraps after an idle restart, although a process has been waiting for the last master',
+      [restartedIdle('A'), restartedIdle('B'), idle('C', { hasRunForGuard: false })],
+      admitWith('A', 'B'),
     ],
     ['requires a copy for an empty master without reachable peers', [pristine('A')], COPY_LOCKS],
     [
@@ -163,6 +189,17 @@ describe('decideAdmission', () => {
     expect(afterCopies(OWN)).to.deep.equal({ kind: 'await-other-copy' });
     expect(afterCopies(OWN, OTHER)).to.deep.equal(admitWith());
   });
+});
+
+describe('mayBeNewOrLost', () => {
+  const CASES: readonly (readonly [title: string, views: readonly MasterView[], expected: boolean])[] = [
+    ['is true for an empty majority while a master is unreachable', [pristine('A'), pristine('B')], true],
+    ['is true for an empty master beside an idle one', [pristine('A'), served('B')], true],
+    ['is false if all masters can be reached', [pristine('A'), pristine('B'), pristine('C')], false],
+    ['is false for idle masters', [served('A'), served('B')], false],
+    ['is false for masters that are known to have lost data', [afterDataLoss('A'), afterDataLoss('B')], false],
+  ];
+  for (const [title, views, expected] of CASES) it(title, () => expect(mayBeNewOrLost(ABC, views)).to.equal(expected));
 });
 
 describe('The sources of a recovery', () => {

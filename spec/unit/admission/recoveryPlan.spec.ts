@@ -53,6 +53,8 @@ describe('planRecovery', () => {
     reachableCount: 3,
     membershipSize: 3,
     sources: ['B', 'C'],
+    isCopyOverdue: false,
+    isSourceStarting: false,
   };
   const TOO_EARLY = { remaining: { copyDelayMs: 1, quarantineMs: 50_000 } };
   const QUARANTINE_OVER = { remaining: { copyDelayMs: -50_000, quarantineMs: 0 } };
@@ -67,6 +69,12 @@ describe('planRecovery', () => {
     ],
     ['copies those once the delay is over', { reason: 'await-other-copy' }, 'copy'],
     ['prefers a copy even after the quarantine', QUARANTINE_OVER, 'copy'],
+    ['gives up on a copy that is overdue', { ...QUARANTINE_OVER, isCopyOverdue: true }, 'end-quarantine'],
+    [
+      'waits for a source that is about to be ready before it ends a quarantine',
+      { ...QUARANTINE_OVER, sources: null, isSourceStarting: true },
+      'await-sources',
+    ],
     ['quarantines a master without sources', { sources: null }, 'stay-quarantined'],
     ['ends a quarantine that is over', { ...QUARANTINE_OVER, sources: null }, 'end-quarantine'],
     ['lets a quarantine run without a majority', ALONE, 'stay-quarantined'],
