@@ -13,6 +13,8 @@ interface Master {
   readonly entry: 'none' | 'pending' | 'admitted' | 'lapsed';
   /** Whether the server has been up for a restart guard. */
   readonly isLongUp: boolean;
+  /** Whether the server has restarted from an append-only file in which every heartbeat had expired. */
+  readonly hasRestartedIdle: boolean;
   /** Whether the guard record shows that the master has lost nothing for a restart guard. */
   readonly hasOutlivedGuard: boolean;
   /** Whether the master is admitted, or still was when its entry expired. */
@@ -34,7 +36,7 @@ const ALL = [0, 1, 2];
 const PAIRS = ALL.map((missing) => ALL.filter((m) => m !== missing));
 
 /** A master in a new incarnation, with the data of the idle time. */
-const RESET = { entry: 'none', hasOutlivedGuard: false, wasAdmitted: false, hasKey: false } as const;
+const RESET = { entry: 'none', hasRestartedIdle: false, hasOutlivedGuard: false, wasAdmitted: false, hasKey: false } as const;
 
 export class IdleModel implements Model<IdleState> {
   readonly initial: IdleState;
@@ -51,6 +53,10 @@ export class IdleModel implements Model<IdleState> {
   forEachStep(state: IdleState, emit: Emit<IdleState>): void {
     const { hasPartitions, faults, maxFaults } = this.scenario;
     for (const reached of hasPartitions ? [ALL, ...PAIRS] : [ALL]) this.#addBootstrap(state, reached, emit);
+    for (const m of hasPartitions ? ALL : []) {
+      if (masterOf(state, m).entry !== 'none') continue;
+      emit(`a job reaches only ${namesOf([m])}, and waits`, change(state, [m], { entry: 'pending' }));
+    }
     for (const pair of PAIRS) addCopyAndGrant(state, pair, emit);
     emit('ALL JOBS END, AND A GUARD PERIOD PASSES', this.#afterIdleTime(state));
     if (state.faults.length === maxFaults) return;
@@ -73,7 +79,7 @@ export class IdleModel implements Model<IdleState> {
     const masters = reached.map((m) => masterOf(state, m));
     if (masters.some(({ entry }) => entry === 'admitted' || entry === 'lapsed')) return;
     const old = reached.filter((m) => masterOf(state, m).hasOutlivedGuard);
-    const founders = this.#areIdle(masters) ? reached.filter((m) => this.#isLongUp(masterOf(state, m))) : old;
+    const founders = this.#areIdle(masters) ? reached.filter((m) => this.#hasKeptHeartbeats(masterOf(state, m))) : old;
     if (founders.length < MAJORITY) return;
     const next = change(change(state, reached, { entry: 'pending' }), founders, {
       entry: 'admitted',
@@ -84,18 +90,18 @@ export class IdleModel implements Model<IdleState> {
 
   /** Whether the masters may become founders although their guard records do not vouch for them. */
   #areIdle(masters: readonly Master[]): boolean {
-    const obstacles: Record<IdleRule, boolean> = {
+    const obstacles: Partial<Record<IdleRule, boolean>> = {
       'all-respond': masters.length < ALL.length,
-      'majority-long-up': masters.filter(({ isLongUp }) => isLongUp).length < MAJORITY,
+      'majority-long-up': masters.filter((master) => master.isLongUp || master.hasRestartedIdle).length < MAJORITY,
       'prefer-copy': masters.filter(({ hasOutlivedGuard }) => hasOutlivedGuard).length >= MAJORITY,
-      'respect-quarantine': masters.some(({ entry }) => entry === 'pending'),
+      'respect-quarantine': masters.some(({ entry, hasRestartedIdle }) => entry === 'pending' && !hasRestartedIdle),
       'separate-servers': new Set(this.scenario.servers).size < ALL.length,
     };
     return Object.entries(obstacles).every(([rule, applies]) => !applies || this.#isDisabled(rule as IdleRule));
   }
 
-  #isLongUp({ isLongUp }: Master): boolean {
-    return isLongUp || this.#isDisabled('majority-long-up');
+  #hasKeptHeartbeats({ isLongUp, hasRestartedIdle }: Master): boolean {
+    return isLongUp || hasRestartedIdle || this.#isDisabled('majority-long-up');
   }
 
   #isDisabled(rule: IdleRule): boolean {
@@ -113,13 +119,22 @@ export class IdleModel implements Model<IdleState> {
   #addFault(before: IdleState, fault: IdleFault, emit: Emit<IdleState>): void {
     const state = { ...before, faults: [...before.faults, fault] };
     if (fault === 'flush') return emit('ALL ARE FLUSHED', change(state, ALL, { ...RESET, entry: 'pending' }));
-    if (fault === 'power failure') return emit('ALL LOSE POWER', change(state, ALL, { ...RESET, isLongUp: false }));
     const { servers } = this.scenario;
-    for (const server of new Set(servers)) {
-      const affected = ALL.filter((m) => servers[m] === server);
-      const masters = state.masters.map((master, m) => (affected.includes(m) ? afterFault(master, fault) : master));
+    const affectsAll = fault === 'power failure' || fault === 'stop' || fault === 'lost log tail';
+    const groups = affectsAll ? [ALL] : [...new Set(servers)].map((server) => ALL.filter((m) => servers[m] === server));
+    for (const affected of groups) {
+      const masters = state.masters.map((master, m) => (affected.includes(m) ? this.#after(fault, master) : master));
       emit(`${fault.toUpperCase()} of ${namesOf(affected)}`, { ...state, masters });
     }
+  }
+
+  #after(fault: IdleFault, { entry, hasKey }: Master): Master {
+    if (fault === 'failover') return { ...RESET, isLongUp: true };
+    if (fault === 'restart' || fault === 'stop') {
+      const hasRestartedIdle = entry === 'none' || this.#isDisabled('expired-heartbeats');
+      return { ...RESET, isLongUp: false, hasRestartedIdle, entry: entry === 'admitted' ? 'lapsed' : entry, hasKey };
+    }
+    return { ...RESET, isLongUp: false, hasRestartedIdle: fault === 'lost log tail' || this.#isDisabled('replayed-log') };
   }
 }
 
@@ -133,11 +148,6 @@ function addCopyAndGrant(state: IdleState, pair: readonly number[], emit: Emit<I
   const third = ALL.filter((m) => !pair.includes(m) && masterOf(state, m).entry !== 'admitted');
   const next = change(state, third, { entry: 'admitted', wasAdmitted: true, ...(hasKey && { hasKey }) });
   if (third.length > 0) emit(`${namesOf(third)} is admitted after a copy`, next);
-}
-
-function afterFault({ entry, hasKey }: Master, fault: IdleFault): Master {
-  if (fault !== 'restart') return { ...RESET, isLongUp: fault === 'failover' };
-  return { ...RESET, isLongUp: false, entry: entry === 'admitted' ? 'lapsed' : entry, hasKey };
 }
 
 function change(state: IdleState, affected: readonly number[], fields: Partial<Master>): IdleState {
