@@ -11,7 +11,8 @@ import type { MembershipEntry } from '../../../lib/protocol/guardRecord';
 import { membershipField } from '../../../lib/protocol/guardScripts';
 import {
   admissionOf,
-  ageHeartbeats, ageIncarnation,
+  ageHeartbeats,
+  ageIncarnation,
   guardStateOf,
   membershipIdsOf,
   rewriteGuardState,

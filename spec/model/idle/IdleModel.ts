@@ -36,7 +36,13 @@ const ALL = [0, 1, 2];
 const PAIRS = ALL.map((missing) => ALL.filter((m) => m !== missing));
 
 /** A master in a new incarnation, with the data of the idle time. */
-const RESET = { entry: 'none', hasRestartedIdle: false, hasOutlivedGuard: false, wasAdmitted: false, hasKey: false } as const;
+const RESET = {
+  entry: 'none',
+  hasRestartedIdle: false,
+  hasOutlivedGuard: false,
+  wasAdmitted: false,
+  hasKey: false,
+} as const;
 
 export class IdleModel implements Model<IdleState> {
   readonly initial: IdleState;
@@ -134,7 +140,11 @@ export class IdleModel implements Model<IdleState> {
       const hasRestartedIdle = entry === 'none' || this.#isDisabled('expired-heartbeats');
       return { ...RESET, isLongUp: false, hasRestartedIdle, entry: entry === 'admitted' ? 'lapsed' : entry, hasKey };
     }
-    return { ...RESET, isLongUp: false, hasRestartedIdle: fault === 'lost log tail' || this.#isDisabled('replayed-log') };
+    return {
+      ...RESET,
+      isLongUp: false,
+      hasRestartedIdle: fault === 'lost log tail' || this.#isDisabled('replayed-log'),
+    };
   }
 }
 

@@ -35,4 +35,11 @@ export const DEFAULT_IDLE_SCENARIO: IdleScenario = {
 };
 
 /** A condition for founding a membership on idle masters. The names of the searches in cases.ts explain each one. */
-export type IdleRule = 'all-respond' | 'majority-long-up' | 'prefer-copy' | 'respect-quarantine' | 'separate-servers' | 'replayed-log' | 'expired-heartbeats';
+export type IdleRule =
+  | 'all-respond'
+  | 'majority-long-up'
+  | 'prefer-copy'
+  | 'respect-quarantine'
+  | 'separate-servers'
+  | 'replayed-log'
+  | 'expired-heartbeats';

@@ -102,7 +102,11 @@ describe('decideAdmission', () => {
       [pristine('A'), served('B'), served('C')],
       COPY_LOCKS,
     ],
-    ['bootstraps with the masters that have served before', [served('B'), pristine('A'), served('C')], admitWith('B', 'C')],
+    [
+      'bootstraps with the masters that have served before',
+      [served('B'), pristine('A'), served('C')],
+      admitWith('B', 'C'),
+    ],
     [
       'bootstraps with old incarnations that no membership uses',
       [buildView('A', { hasOutlivedGuard: true }), buildView('B', { hasOutlivedGuard: true })],
