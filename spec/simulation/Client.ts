@@ -88,7 +88,7 @@ export class Client {
     // A fencing token may need two more round trips.
     const maxMs = timeoutMs + (isFenced ? 5 : 3) * NODE_TIMEOUT_MS;
     const requestedMs = this.environment.nowMs;
-    const acquire = async ({ signal }: AbortController): Promise<void> => {
+    const acquire = async ({ cancel: { signal } }: PendingCall): Promise<void> => {
       const sharing = { shared: lockKind === 'reader', places: typeof lockKind === 'number' ? lockKind : null };
       const options = { timeout: timeoutMs, signal, autoRenew: isRenewed, fencing: isFenced, ...sharing };
       const lease = await this.lock.acquireLease(this.name, ownKeys, ttlMs, options);
@@ -205,7 +205,7 @@ export class Client {
   }
 
   /** Runs a call of the library, under the eyes of the checkers. */
-  call(description: CallDescription, work: (cancel: AbortController) => Promise<void>): void {
+  call(description: CallDescription, work: (call: PendingCall) => Promise<void>): void {
     const { name, maxMs, waitsFor = null, lockKind = 'exclusive', isCancellable = false } = description;
     const { nowMs: startedMs } = this.environment;
     const { stalledMs } = this.process;
@@ -222,7 +222,7 @@ export class Client {
       stalledMs,
     };
     this.calls.add(call);
-    this.lastCall = work(cancel)
+    this.lastCall = work(call)
       .catch((error: unknown) => {
         this.lastFailure = `${name}: ${String(error)}`;
         this.observer.onFailed(this, name, error);
@@ -275,8 +275,8 @@ export interface PendingCall {
   readonly startedMs: number;
   /** The total time for which the process had been stalled before this call. */
   readonly stalledMs: number;
-  /** The time limit for the call, not counting stalls of the process. */
-  readonly maxMs: number;
+  /** The time limit for the call, not counting stalls of the process. It is raised when the call starts a callback. */
+  maxMs: number;
   /** Whether the call listens to `cancel`. */
   readonly isCancellable: boolean;
   readonly cancel: AbortController;

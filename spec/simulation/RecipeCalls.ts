@@ -33,14 +33,15 @@ export class RecipeCalls {
     // All hosts of a job agree on its period and on `retry`.
     const name = `${isRetried ? 'retried' : 'job'}-${periodMs}`;
     const key = client.fullKey(name);
-    // The call may wait for a period, and with `retry` it may then need another one to record its success.
-    const maxMs = (isRetried ? 2 : 1) * Math.min(periodMs, MAX_JOB_WAIT_MS) + workMs + OVERHEAD_MS;
-    client.call({ name: `oncePer ${key}`, maxMs }, async () => {
+    const maxWaitMs = Math.min(periodMs, MAX_JOB_WAIT_MS);
+    client.call({ name: `oncePer ${key}`, maxMs: maxWaitMs + overheadMs(client) }, async (call) => {
       const observer = periods.onCalled(client, key, job);
       const endWait = isRetried ? progress.onWaiting({ client, key, kind: 'skipped job' }) : () => {};
       const work = async ({ signal }: { readonly signal: CancelSignal }): Promise<string> => {
         endWait();
         observer.onStarted();
+        // With `retry`, the job may have to wait for the masters again, to record its success.
+        call.maxMs += workMs + (isRetried ? maxWaitMs : 0);
         await sleep(workMs).finally(exclusiveWork.onStart({ client, key, signal, kind: 'repeated job' }));
         if (isFailing) throw new CallbackError();
         observer.onFinished();
@@ -56,7 +57,7 @@ export class RecipeCalls {
     const { exclusiveWork, progress, violations } = this.checker;
     const key = client.fullKey(LEADER_KEY);
     const { closeCount } = client;
-    client.call({ name: `campaign ${key}`, maxMs: Infinity, isCancellable: true }, async (cancel) => {
+    client.call({ name: `campaign ${key}`, maxMs: Infinity, isCancellable: true }, async ({ cancel }) => {
       const isStopped = (): boolean => cancel.signal.aborted || client.closeCount > closeCount;
       const candidate = { client, cancel, isStopped, isLeading: false };
       let endWait = progress.onWaiting({ client, key, kind: 'no leader' });
@@ -91,16 +92,17 @@ export class RecipeCalls {
     const { exclusiveWork, progress, violations } = this.checker;
     const name = client.fullKey(request.key);
     const key = `${name}/flight`;
-    // The timeout does not limit the call's own computation.
-    const maxMs = timeoutMs + workMs + OVERHEAD_MS;
-    client.call({ name: `flight ${name}, timeout ${timeoutMs} ms`, maxMs, isCancellable: true }, async (cancel) => {
+    const maxMs = timeoutMs + overheadMs(client);
+    client.call({ name: `flight ${name}, timeout ${timeoutMs} ms`, maxMs, isCancellable: true }, async (call) => {
       const endWait = progress.onWaiting({ client, key, kind: 'stuck flight' });
       const compute = async (signal: CancelSignal): Promise<string | null> => {
         endWait();
+        // The timeout does not limit the call's own computation.
+        call.maxMs += workMs;
         await sleep(workMs).finally(exclusiveWork.onStart({ client, key, signal, kind: 'two computations' }));
         return this.#finishComputation(name, request);
       };
-      const flight = { get: () => this.#read(name), compute, timeout: timeoutMs, signal: cancel.signal };
+      const flight = { get: () => this.#read(name), compute, timeout: timeoutMs, signal: call.cancel.signal };
       const value = await this.#flightOf(client, request)(client.application.keyHead + request.key, flight).finally(
         endWait,
       );
@@ -158,15 +160,17 @@ function sleep(ms: number, signal?: CancelSignal): Promise<void> {
   });
 }
 
-const LEADER_KEY = 'leader';
+export const LEADER_KEY = 'leader';
 
 const CAMPAIGN_CODES: readonly unknown[] = ['NOT_OPENED', 'NOT_A_MASTER'];
 
 /** A job keeps trying for this long during an outage. No job with `retry` has a longer period in a schedule. */
 const MAX_JOB_WAIT_MS = 30_000;
 
-/** The time that a call may need to open the lock, for its last attempt and the pause before it, and to release. */
-const OVERHEAD_MS = OPEN_MS + 8 * NODE_TIMEOUT_MS;
+/** The time that a call may need beyond its wait: to open the lock, for its last attempts, and for the releases. */
+function overheadMs({ isOpen }: Client): number {
+  return (isOpen ? 0 : OPEN_MS) + 8 * NODE_TIMEOUT_MS;
+}
 
 const CACHE_LATENCY_MS = 1;
 

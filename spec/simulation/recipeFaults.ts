@@ -5,6 +5,7 @@ import { FlightGroup, type Outcome } from '../../lib/recipes/FlightGroup';
 import { RunMarker } from '../../lib/recipes/RunMarker';
 import type { DeliberateFault } from './deliberateFaults';
 import { campaign, cutOff, flight, later, methodOf, oncePer, replace } from './faultTools';
+import { LEADER_KEY } from './RecipeCalls';
 
 export const RECIPE_FAULTS: readonly DeliberateFault[] = [
   {
@@ -49,7 +50,9 @@ export const RECIPE_FAULTS: readonly DeliberateFault[] = [
       const withLock = methodOf(Locker.prototype, 'withLock') as WithLock;
       const everlasting = { signal: new AbortController().signal, remaining: () => 3_600_000, error: null };
       return replaceWithLock(function (work, options) {
-        return withLock.call(this, () => work(everlasting as unknown as Lease), options);
+        const useLease = (lease: Lease): Lease =>
+          lease.keys.includes(LEADER_KEY) ? (everlasting as unknown as Lease) : lease;
+        return withLock.call(this, (lease) => work(useLease(lease)), options);
       });
     },
   },

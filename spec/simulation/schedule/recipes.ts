@@ -73,12 +73,26 @@ const calls: readonly Weighted[] = [
 
 /** One client, or all of them, can reach no master. */
 const outage = fc
-  .tuple(fc.constantFrom([0], [1], [0, 1, 2]), fc.constantFrom(1500, 3300, 6000))
+  .tuple(fc.constantFrom([0], [1], [0, 1, 2]), fc.constantFrom(1500, 2700, 6000))
   .map(([clients, ms]) =>
     clients.flatMap((client) => [0, 1, 2, 3, 4].map((master) => ({ kind: 'cut', client, master, ms }))),
   );
 
-const clientFaults: readonly Weighted[] = [...processFaults, ...linkFaults, { weight: 2, arbitrary: outage }];
+/** The timers fire during an outage, and that of one host fires late. */
+const tickDuringOutage = fc
+  .tuple(outage, oncePer, fc.constantFrom(3700, 4500))
+  .map(([cuts, job, afterMs]) => [
+    ...cuts,
+    { ...job, periodMs: 4000, client: 0 },
+    { ...job, periodMs: 4000, client: 1, afterMs },
+  ]);
+
+const clientFaults: readonly Weighted[] = [
+  ...processFaults,
+  ...linkFaults,
+  { weight: 4, arbitrary: outage },
+  { weight: 1, arbitrary: tickDuringOutage },
+];
 
 const serverFaults: readonly Weighted[] = [
   ...masterFaults,
