@@ -22,7 +22,9 @@ export const COMPILER_PACKAGES = [
 const consumer = (name) => `
 import { ConfigParams, isLockError, RedisLock, type Lease, type RedisLockConfig } from '${name}';
 import Redlock, { ExecutionError, Lock, ResourceLockedError, type RedlockAbortSignal, type Settings } from '${name}/redlock';
+import { instrumentLocks } from '${name}/opentelemetry';
 
+instrumentLocks();
 const config: RedisLockConfig = { connections: ['redis://127.0.0.1:6381'], options: { retry_timeout: 50 } };
 const lock = new RedisLock();
 lock.configure(config);
