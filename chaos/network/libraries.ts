@@ -64,8 +64,7 @@ function thisLibrary(uris: string, say: (line: string) => void): WithLock {
 }
 
 function redlock(clients: readonly Redis[]): WithLock {
-  // The cast is needed because redlock's types refer to an older ioredis.
-  const lock = new Redlock(clients as unknown as ConstructorParameters<typeof Redlock>[0], {
+  const lock = new Redlock(clients, {
     retryCount: 3,
     retryDelay: RETRY_MS,
     retryJitter: RETRY_MS / 2,
