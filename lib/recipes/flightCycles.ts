@@ -27,6 +27,9 @@ export interface FlightWait {
 /** The running computations of all `singleFlight` functions, because two of them may use the same keys. */
 const waitsOfComputation = new Map<CriticalSection, Set<FlightWait>>();
 
+/** The keys of that map, or null after a change. The thousands of waits of a stampede share this one copy. */
+let computations: readonly CriticalSection[] | null = null;
+
 /**
  * Lists the running callback of this lease as a computation.
  *
@@ -36,7 +39,11 @@ export function registerComputation(lease: Lease): () => void {
   const section = sectionsHolding(lease.keys).find((candidate) => candidate.lease === lease);
   if (section === undefined) return () => {};
   waitsOfComputation.set(section, new Set());
-  return () => void waitsOfComputation.delete(section);
+  computations = null;
+  return () => {
+    waitsOfComputation.delete(section);
+    computations = null;
+  };
 }
 
 /**
@@ -46,7 +53,8 @@ export function registerComputation(lease: Lease): () => void {
  * @throws DEADLOCK if the wait could end only after one of those computations has
  */
 export async function registerWait(context: ContextLike, wait: FlightWait): Promise<() => void> {
-  const callers = (await findAwaiters([...waitsOfComputation.keys()])).map(({ candidate }) => candidate);
+  computations ??= [...waitsOfComputation.keys()];
+  const callers = (await findAwaiters(computations)).map(({ candidate }) => candidate);
   const cycle = callers.length === 0 ? null : findCycle(wait, callers, new Set());
   if (cycle !== null) throw cycleError(context, cycle);
   const records = callers.flatMap((caller) => waitsOfComputation.get(caller) ?? []);
