@@ -4,16 +4,13 @@ import { parse } from 'yaml';
 import { ConfigParams, DefaultRedlockFactory, Descriptor, References } from '../../../lib';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { GUARD_KEY } from '../../../lib/protocol/constants';
-import { addressesOf, GENEROUS_TIMEOUTS, useLocks } from '../../support/locks';
+import { addressesOf } from '../../support/locks';
 import { RedisCluster } from '../../support/cluster/RedisCluster';
 import type { Master } from '../../support/Master';
 import { SentinelServer } from '../../support/SentinelServer';
 import { startMasters } from '../../support/masters';
 import { Programs } from './programs';
-import { blocksOf, EXAMPLES, PAGES, type Block } from './pages';
-
-/** The first line of the list of ACL permissions that every user needs. */
-const PERMISSIONS = '+hello +info +select +client|id +client|info +client|kill +script|load +evalsha +eval';
+import { blocksOf, EXAMPLES, USER_PAGES, type Block } from './pages';
 
 /** The blocks that this file does not run, keyed by their first line, with the reason or the spec that covers them. */
 const NOT_RUN: ReadonlyMap<string, string> = new Map([
@@ -22,7 +19,6 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
     'export REDLOCK_CONNECTIONS=redis://127.0.0.1:6381,redis://127.0.0.1:6382,redis://127.0.0.1:6383',
     'redlock.spec.ts runs the command',
   ],
-  ['export REDLOCK_CONNECTIONS=redis://127.0.0.1:6379', 'likewise'],
   ['redlock run nightly-report -- ./report.sh --all', 'likewise'],
   ['redlock run nightly-report --skip --once-per 12h -- ./report.sh', 'cli/recipes.spec.ts runs it'],
   ['redlock run deploy --timeout 10m -- ./deploy.sh', 'likewise'],
@@ -31,7 +27,10 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
   ['[Unit]', 'likewise'],
   ['[Service]', 'likewise'],
   ['apiVersion: batch/v1', 'likewise'],
-  ['apiVersion: v1', 'needs Kubernetes, and the page says what was checked'],
+  [
+    'kubectl create secret generic locks-users --from-file=users.acl --from-literal=probe-password=PROBE_PASSWORD',
+    'needs Kubernetes, and the page says what was checked',
+  ],
   ['redlock inspect orders/17', 'cli/inspection.spec.ts runs it'],
   ['redlock status --watch', 'likewise'],
   ['npm ci && npm run demo', 'the demo has specs of its own'],
@@ -49,14 +48,18 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
   ['// handler.mjs', 'recipes.spec.ts runs it'],
   ['// lib/lock.js', 'likewise'],
   ['// app/api/rebuild/route.js', 'likewise'],
+  ['// elasticache.mjs', 'services.spec.ts runs it'],
+  ['// opentelemetry.mjs', 'likewise'],
+  ["import { instrumentLocks } from 'pip-services4-redlock-node/opentelemetry';", 'part of opentelemetry.mjs'],
+  ['POST /orders/17', 'services.spec.ts compares it with the real trace'],
+  ['$ redlock status', 'on-call.spec.ts compares it with the real output'],
+  ['$ redlock inspect orders/17', 'likewise'],
   ['sequenceDiagram', 'a diagram'],
-  [PERMISSIONS, 'a spec below gives them to a user'],
-  ['+scan +getrange', 'layout.spec.ts compares them with the code'],
-  ['+zadd +zrank +zrange +zrem +zpopmin +pexpire +publish +subscribe +pubsub|numsub', 'likewise'],
-  ['ALTER TABLE reports ADD COLUMN fence BIGINT NOT NULL DEFAULT 0;', 'fencing.spec.ts writes to a store'],
 ]);
 
-const blocks = [...PAGES.flatMap(blocksOf), ...EXAMPLES];
+/** Quotations are left out, because the files that they come from are run, and quotations.spec.ts compares the two. */
+const printed = USER_PAGES.flatMap(blocksOf).filter(({ quotedFrom }) => quotedFrom === undefined);
+const blocks = [...printed, ...EXAMPLES];
 const firstLineOf = ({ text }: Block): string => text.split('\n')[0] ?? '';
 const isIn = (language: string) => (block: Block) => block.language === language;
 
@@ -72,7 +75,6 @@ function documentedOutput({ text }: Block): readonly string[] {
 
 describe('The code in the documentation', function () {
   this.timeout(300_000);
-  const locks = useLocks();
   let masters: readonly Master[] = [];
   let sentinels: readonly SentinelServer[] = [];
   let cluster: RedisCluster;
@@ -121,7 +123,7 @@ describe('The code in the documentation', function () {
 
   // The README tells readers to save an example as an .mjs file, and Node 20 parses neither types nor `await using`.
   it('is plain JavaScript that runs on Node 20 as printed', () => {
-    for (const { file, line, text } of PAGES.flatMap(blocksOf).filter(isProgram)) {
+    for (const { file, line, text } of printed.filter(isProgram)) {
       expect(() => transformSync(text, { loader: 'js' }), `${file}:${line}`).not.to.throw();
       expect(text, `${file}:${line}`).not.to.match(/\bawait using\b/);
     }
@@ -167,26 +169,6 @@ describe('The code in the documentation', function () {
     });
   }
 
-  it('lists sufficient permissions for an ACL user', async () => {
-    const permissions = blocks.find((block) => firstLineOf(block) === PERMISSIONS)?.text.split(/\s+/) ?? [];
-    const setUser = ['ACL', 'SETUSER', 'app', 'reset', 'on', '>sesame', '~*', ...permissions];
-    await Promise.all(masters.map((master) => master.command(...setUser)));
-    try {
-      const credentials = { username: 'app', password: 'sesame', db: 1 };
-      const connections = addressesOf(masters).map((address) => ({ ...address, ...credentials }));
-      // Long timeouts keep a busy machine from failing the test.
-      const options = GENEROUS_TIMEOUTS;
-      const [holder, other] = [await locks.open({ connections, options }), await locks.open({ connections, options })];
-      expect(await holder.tryAcquireLock(null, 'key', 60_000)).to.equal(true);
-      expect(await other.tryAcquireLock(null, 'key', 60_000)).to.equal(false);
-      await holder.releaseLock(null, 'key');
-      await other.acquireLock(null, 'key', 60_000, 5_000);
-      expect(other.getStatus().masters.map(({ lastError }) => lastError)).to.deep.equal([null, null, null]);
-    } finally {
-      await Promise.all(masters.map((master) => master.command('ACL', 'DELUSER', 'app')));
-    }
-  });
-
   function directory(): References {
     const connections = addressesOf(masters).map((address) => ConfigParams.fromValue(address));
     const known = <T>(key: string, value: T): T | null => (key === 'lock-masters' ? value : null);
@@ -207,6 +189,7 @@ describe('The helpers that check the documentation', () => {
       { file: 'a.md', language: 'ts', line: 3, text: 'b\n\nc' },
       { file: 'a.md', language: '', line: 8, text: '' },
     ]);
+    expect(blocksOf({ file: 'a.md', text: '<!-- quoted from b.ts -->\n```ts\n```\n' })[0]?.quotedFrom).to.equal('b.ts');
     expect(() => blocksOf({ file: 'a.md', text: '```ts\n' })).to.throw('no end');
   });
 

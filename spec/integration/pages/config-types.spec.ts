@@ -68,7 +68,7 @@ const TYPES: Readonly<Record<string, readonly string[]>> = {
   RedisConnectionConfig: CONNECTION_KEYS.filter((key) => !key.includes('.')),
   RedisTlsConfig: CONNECTION_KEYS.filter((key) => key.startsWith('tls.')).map((key) => key.slice('tls.'.length)),
   RedisCredentialConfig: CREDENTIAL_KEYS,
-  RedisLockOptions: [...OPTION_KEYS, 'logger'],
+  RedisLockOptions: [...OPTION_KEYS, 'logger', 'counters'],
 };
 
 describe('The TypeScript type of the configuration', function () {
@@ -119,7 +119,7 @@ describe('The TypeScript type of the configuration', function () {
       'host',
       'uri',
     ]);
-    expect(programs.completionsAt('/*2*/', block)).to.have.members([...OPTION_KEYS, 'logger']);
+    expect(programs.completionsAt('/*2*/', block)).to.have.members([...OPTION_KEYS, 'logger', 'counters']);
   });
 
   it('declares exactly the keys that the library reads', () => {

@@ -43,7 +43,7 @@ function codeOf(action: () => unknown): unknown {
   }
 }
 
-describe('The configuration page', () => {
+describe('The page of options', () => {
   it('lists exactly the options that the library reads', () => {
     expect(keysIn(OPTIONS)).to.deep.equal(OPTION_KEYS);
   });

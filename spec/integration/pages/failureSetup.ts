@@ -14,7 +14,7 @@ export const NODE_TIMEOUT = 500;
 /** Well below NODE_TIMEOUT, and well above the time of a few commands on a busy machine. */
 const AT_ONCE = 350;
 
-/** Failure tests by title. A test that covers a row of the table in guarantees.md has that row's first cell as its title. */
+/** Failure tests by title. A test that covers a row of a table of failures has that row's first cell as its title. */
 export type FailureTests = Readonly<Record<string, () => Promise<void>>>;
 
 /** Four masters, and helpers for the failure tests. */

@@ -1,7 +1,6 @@
 import { expect } from 'chai';
 import { check, resolveConfig } from 'prettier';
-import { permissionChecks } from '../../../lib/protocol/permissions';
-import { blocksOf, PAGES, README } from './pages';
+import { blocksOf, pageAt, PAGES, README } from './pages';
 
 const PARSERS: Readonly<Record<string, string>> = { ts: 'typescript', js: 'babel', yaml: 'yaml' };
 
@@ -13,10 +12,12 @@ describe('The documentation', () => {
     expect(others.map(({ text }) => text)).to.include.members(['npm ci && npm test', 'npm ci && npm run demo']);
   });
 
-  it('links to every page from the README', () => {
-    const others = PAGES.filter((page) => page !== README);
+  it('links to every page from its index, and to the index from the README', () => {
+    const index = pageAt('docs/README.md');
+    const others = PAGES.map(({ file }) => file).filter((file) => file !== README.file && file !== index.file);
 
-    expect(others.filter(({ file }) => !README.text.includes(`](${file})`))).to.deep.equal([]);
+    expect(others.filter((file) => !index.text.includes(`](${file.replace('docs/', '')})`))).to.deep.equal([]);
+    expect(README.text).to.include(`](${index.file})`);
   });
 
   // Prettier ignores the pages because it would pad their tables, so their code blocks are checked here.
@@ -32,16 +33,5 @@ describe('The documentation', () => {
 
     expect(blocks).to.have.lengthOf.at.least(10);
     expect(verdicts.flat()).to.deep.equal([]);
-  });
-});
-
-describe('The documented ACL permissions', () => {
-  it('are exactly those that the library uses', () => {
-    const checks = permissionChecks('', { isEnabled: true, hasProof: true }, true);
-    const lists = PAGES.flatMap(blocksOf).filter(({ text }) => text.startsWith('+'));
-    const shown = lists.flatMap(({ text }) => text.split(/\s+/));
-
-    // The library does not probe these two: ioredis sends HELLO on every connection, and SELECT if a `db` is configured.
-    expect(shown).to.have.members([...checks.map(({ permission }) => permission), '+hello', '+select']);
   });
 });

@@ -1,9 +1,14 @@
 import { existsSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { expect } from 'chai';
-import { CHANGELOG, CONTRIBUTING, PAGES, proseOf, ROOT, type Page } from './pages';
+import { CHANGELOG, CONTRIBUTING, PAGES, proseOf, README, ROOT, type Page } from './pages';
 
 const REPOSITORY = 'https://github.com/pip-services4/pip-services4-redlock-node';
+
+/** The outside pages that the manual cites. A spec cannot check them, so each is listed here after it has been read. */
+const SOURCES: readonly string[] = ['https://etcd.io/docs/v3.5/learning/api_guarantees/'];
+
+const LONG_PAGE_WORDS = 1_000;
 
 const ALL: readonly Page[] = [...PAGES, CHANGELOG, CONTRIBUTING];
 
@@ -24,9 +29,9 @@ function namesOf(page: Page): { readonly used: readonly string[]; readonly given
   return { used: [...used], given: foundOn(page, /^\[([^\]]+)\]:/gm) };
 }
 
-/** The anchors that GitHub generates for the headings of a page. */
-function anchorsOf(page: Page): readonly string[] {
-  const headings = proseOf(page).flatMap((line) => /^#+ (.*)$/.exec(line)?.[1] ?? []);
+/** The anchors that GitHub generates for the headings of a page, or for those that match a pattern. */
+function anchorsOf(page: Page, heading = /^#+ (.*)$/): readonly string[] {
+  const headings = proseOf(page).flatMap((line) => heading.exec(line)?.[1] ?? []);
   return headings.map((title) =>
     title
       .toLowerCase()
@@ -47,9 +52,21 @@ function exists(from: Page, target: string): boolean {
 describe('The links in the documentation', () => {
   for (const page of ALL) {
     it(`in ${page.file} point to files and headings that exist`, () => {
-      expect(targetsOf(page).filter((target) => !exists(page, target))).to.deep.equal([]);
+      expect(targetsOf(page).filter((target) => !SOURCES.includes(target) && !exists(page, target))).to.deep.equal([]);
     });
   }
+
+  it('include a table of contents at the start of each long page', () => {
+    const long = PAGES.filter((page) => page !== README && page.text.split(/\s+/).length > LONG_PAGE_WORDS);
+    const missing = long.flatMap((page) => {
+      const listed = targetsOf({ ...page, text: page.text.split('\n## ')[0] ?? '' });
+      const sections = anchorsOf(page, /^## (.*)$/).map((anchor) => `#${anchor}`);
+      return sections.filter((section) => !listed.includes(section)).map((section) => page.file + section);
+    });
+
+    expect(long).not.to.be.empty;
+    expect(missing).to.deep.equal([]);
+  });
 
   it('use every defined reference, and define every used one', () => {
     for (const page of ALL) {

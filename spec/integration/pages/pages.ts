@@ -11,7 +11,7 @@ export interface Page {
   readonly text: string;
 }
 
-const pageAt = (file: string): Page => ({ file, text: readFileSync(join(ROOT, file), 'utf8') });
+export const pageAt = (file: string): Page => ({ file, text: readFileSync(join(ROOT, file), 'utf8') });
 
 export const README = pageAt('README.md');
 
@@ -28,6 +28,11 @@ export const PAGES: readonly Page[] = [
     .map((name) => pageAt(`docs/${name.split(sep).join('/')}`)),
 ];
 
+/** The pages of the guide and the reference. Specs run their code. */
+export const USER_PAGES: readonly Page[] = PAGES.filter(
+  ({ file }) => !file.startsWith('docs/internals/') && file !== 'docs/upgrading.md',
+);
+
 /** A fenced block of code. */
 export interface Block {
   /** The path of the page that contains the block. */
@@ -36,6 +41,8 @@ export interface Block {
   readonly text: string;
   /** The line number, in the page, of the first line of code. */
   readonly line: number;
+  /** The file that the block is an excerpt of. The page names it in the line before: `<!-- quoted from FILE -->`. */
+  readonly quotedFrom?: string;
 }
 
 /** Programs that are too long for a page. */
@@ -51,19 +58,33 @@ export type Row = Readonly<Record<string, string>>;
 export function blocksOf({ file, text }: Page): readonly Block[] {
   const blocks: Block[] = [];
   let open: { language: string; line: number; lines: string[] } | null = null;
-  for (const [index, line] of text.split('\n').entries()) {
+  const lines = text.split('\n');
+  for (const [index, line] of lines.entries()) {
     const fence = /^```(\S*)$/.exec(line);
     if (open === null) {
       if (fence !== null) open = { language: fence[1] ?? '', line: index + 2, lines: [] };
     } else if (fence === null) {
       open.lines.push(line);
     } else {
-      blocks.push({ file, language: open.language, line: open.line, text: open.lines.join('\n') });
+      const block = { file, language: open.language, line: open.line, text: open.lines.join('\n') };
+      const quotedFrom = /^<!-- quoted from (\S+) -->$/.exec(lines[open.line - 3] ?? '')?.[1];
+      blocks.push(quotedFrom === undefined ? block : { ...block, quotedFrom });
       open = null;
     }
   }
   if (open !== null) throw new Error(`the block at ${file}:${open.line} has no end`);
   return blocks;
+}
+
+/**
+ * The code of the block that starts with the comment `// name`.
+ *
+ * @throws Error if the manual has no such block
+ */
+export function listingOf(name: string): string {
+  const block = USER_PAGES.flatMap(blocksOf).find(({ text }) => text.startsWith(`// ${name}\n`));
+  if (block === undefined) throw new Error(`the manual has no listing of ${name}`);
+  return block.text;
 }
 
 /** The lines of a page outside of code blocks. */

@@ -34,6 +34,7 @@ export class Programs {
     symlinkSync(join(ROOT, 'node_modules'), join(this.folder, 'node_modules'));
     const paths = {
       [PACKAGE]: [join(ROOT, 'lib', 'index.ts')],
+      [`${PACKAGE}/opentelemetry`]: [join(ROOT, 'lib', 'opentelemetry.ts')],
       redlock: [join(ROOT, 'node_modules', 'redlock', 'dist', 'index')],
     };
     const compilerOptions = { paths, types: ['node'], typeRoots: [join(ROOT, 'node_modules', '@types')] };

@@ -8,7 +8,7 @@ import { expect } from 'chai';
 import { buildSync } from 'esbuild';
 import { setForeignLock } from '../../support/locks';
 import { RedisServer } from '../../support/RedisServer';
-import { blocksOf, PAGES, ROOT } from './pages';
+import { listingOf, ROOT } from './pages';
 
 /**
  * Stands in for the platform. For each message, it calls a function of the bundle and replies with the result. With
@@ -24,9 +24,6 @@ process.on('message', async ({ reload, orderId }) => {
   const { statusCode, status = statusCode } = await response.catch((error) => ({ status: error.message }));
   process.send({ status, warnings });
 });`;
-
-const recipe = (file: string): string =>
-  PAGES.flatMap(blocksOf).find(({ text }) => text.startsWith(`// ${file}\n`))?.text ?? expect.fail(`no ${file}`);
 
 describe('The recipe', () => {
   let server: RedisServer;
@@ -69,7 +66,7 @@ describe('The recipe', () => {
     String(await server.command('CLIENT', 'LIST')).match(/cmd=(?!client\b)/g)?.length ?? 0;
 
   describe('for a serverless function', () => {
-    beforeEach(() => start(recipe('handler.mjs'), { 'orders.mjs': 'export const charge = async () => "charged";' }));
+    beforeEach(() => start(listingOf('handler.mjs'), { 'orders.mjs': 'export const charge = async () => "charged";' }));
 
     it('shares one connection between invocations, and holds no lock after one', async () => {
       for (const orderId of [1, 2, 1]) {
@@ -99,10 +96,10 @@ describe('The recipe', () => {
 
   describe('for Next.js', () => {
     const RELOADS = 12;
-    const route = (): string => recipe('app/api/rebuild/route.js');
+    const route = (): string => listingOf('app/api/rebuild/route.js');
 
     it('keeps one connection across hot reloads, and still recognizes a busy lock', async () => {
-      start(route(), { 'lock.mjs': recipe('lib/lock.js') });
+      start(route(), { 'lock.mjs': listingOf('lib/lock.js') });
       for (let count = 0; count < RELOADS; count += 1)
         expect(await request({ reload: true })).to.deep.equal({ status: 200, warnings: [] });
       expect(await lockConnections()).to.equal(1);
@@ -111,7 +108,7 @@ describe('The recipe', () => {
     });
 
     it('gets one warning about its connections if globalThis is left out', async () => {
-      start(route(), { 'lock.mjs': recipe('lib/lock.js').replace('??=', '=') });
+      start(route(), { 'lock.mjs': listingOf('lib/lock.js').replace('??=', '=') });
       for (let count = 1; count <= RELOADS; count += 1) {
         const { warnings } = await request({ reload: true });
         expect(warnings.filter((text) => text.includes('globalThis'))).to.have.lengthOf(count < 10 ? 0 : 1);
