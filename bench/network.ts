@@ -23,32 +23,39 @@ const COUNTING_ROUNDS = 5;
 export async function benchNetwork(rounds: number): Promise<void> {
   console.log(`\nOver a network: medians of up to ${rounds} interleaved rounds, and of their ratios.`);
   for (const size of [1, 3]) {
-    const masters = await startMasters(size);
-    try {
-      console.log(`\n${(size === 1 ? '1 master' : `${size} masters`).padEnd(60)}this library  redlock alone   ratio`);
-      await benchRates(masters, 'on loopback', rounds);
-      await overNetwork(masters, DELAY_MS, async ({ endpoints }) => {
-        await benchRates(endpoints, `with ${DELAY_MS} ms added`, rounds);
-        await benchFirstLock(endpoints, Math.ceil(rounds / 4));
-      });
-      await overNetwork(masters, COUNTING_DELAY_MS, countFirstLock);
-    } finally {
-      await Promise.all(masters.map((master) => master.stop()));
-    }
+    console.log(`\n${(size === 1 ? '1 master' : `${size} masters`).padEnd(60)}this library  redlock alone   ratio`);
+    await withMasters(size, (masters) => benchRates(masters, 'on loopback', rounds));
+    await overNetwork(size, DELAY_MS, async ({ endpoints }) => {
+      await benchRates(endpoints, `with ${DELAY_MS} ms added`, rounds);
+      await benchFirstLock(endpoints, Math.ceil(rounds / 4));
+    });
+    await overNetwork(size, COUNTING_DELAY_MS, countFirstLock);
   }
 }
 
-async function overNetwork(
-  masters: readonly Endpoint[],
+/** Each network gets new masters. Under other addresses, the same servers would belong to several memberships. */
+async function withMasters(size: number, measure: (masters: readonly Endpoint[]) => Promise<void>): Promise<void> {
+  const masters = await startMasters(size);
+  try {
+    await measure(masters);
+  } finally {
+    await Promise.all(masters.map((master) => master.stop()));
+  }
+}
+
+function overNetwork(
+  size: number,
   delayMs: number,
   measure: (network: DelayedNetwork) => Promise<void>,
 ): Promise<void> {
-  const network = await DelayedNetwork.start(masters, delayMs);
-  try {
-    await measure(network);
-  } finally {
-    await network.stop();
-  }
+  return withMasters(size, async (masters) => {
+    const network = await DelayedNetwork.start(masters, delayMs);
+    try {
+      await measure(network);
+    } finally {
+      await network.stop();
+    }
+  });
 }
 
 async function benchRates(masters: readonly Endpoint[], title: string, rounds: number): Promise<void> {
@@ -82,8 +89,11 @@ async function benchFirstLock(masters: readonly Endpoint[], rounds: number): Pro
   print('first lock of a process, with loading, ms', times);
 }
 
-/** The masters have been used before, so they have the scripts of both libraries. */
 async function countFirstLock(network: DelayedNetwork): Promise<void> {
+  // Give the masters the scripts of both libraries.
+  for (const { name } of SIDES) await firstLockMs(name, network.endpoints);
+  await network.takeTraffic();
+
   const traffic: Record<Side, Traffic[]> = { 'this library': [], 'redlock alone': [] };
   for (let round = 0; round < COUNTING_ROUNDS; round += 1) {
     for (const { name } of SIDES) {
