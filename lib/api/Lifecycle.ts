@@ -243,10 +243,8 @@ export class Lifecycle {
           await this.#openThroughOwner(context, closing);
           return demand.calls.forEach(({ resolve }) => resolve());
         } catch (error) {
-          const isFinal = !isTransientOpenError(error);
-          for (const call of demand.calls) {
-            if (isFinal || isOutOfTime(call)) dismiss(demand.calls, call, error);
-          }
+          const dueCalls = [...demand.calls].filter((call) => !isTransientOpenError(error) || isOutOfTime(call));
+          for (const call of dueCalls) dismiss(demand.calls, call, error);
           if (demand.calls.size === 0) throw error;
         }
         await sleep(REOPEN_DELAY_MS);
