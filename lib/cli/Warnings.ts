@@ -51,10 +51,10 @@ export class Warnings {
 }
 
 /**
- * Whether `--once-per` would cause this warning on every run, in which case cron would send a mail each time. The period
- * is usually longer than the restart guard, and the user does not choose the TTL of the run marker.
+ * Whether `--once-per` would cause this warning on every run, in which case cron would send a mail each time. The user
+ * does not choose the TTL of the run marker.
  */
 function recursOnEveryRun({ oncePerMs, isVerbose, ttlMs }: RunRequest, warning: ProcessWarning): boolean {
   const isAboutMarker = warning.code === 'ttl-too-short' && warning.ttlMs !== ttlMs;
-  return oncePerMs > 0 && !isVerbose && (isAboutMarker || warning.code === 'ttl-too-long');
+  return oncePerMs > 0 && !isVerbose && isAboutMarker;
 }
