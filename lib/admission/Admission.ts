@@ -23,6 +23,8 @@
  *   lost data since. The **origin** in the guard state says why the incarnation began.
  * - **Crash vector**: the latest known incarnation of each master, identified by its **ballot**. A server whose
  *   incarnation has been overtaken is **superseded**, and its votes do not count (`crashVector.ts`).
+ * - **Tenure**: the time since an incarnation got its ballot in our membership. A quarantine counts from then, because a
+ *   server that others have used for days can take over a master's name. It **has served** once it has been admitted.
  * - **Admission proof**: a membership id, an incarnation and a digest of the master's crash vector. Each request for a
  *   vote carries one, and the script compares it with the guard record. So a master that was flushed a moment ago casts
  *   no vote. It also refuses if its crash vector has changed. The client then reads the vector, learns which servers
@@ -49,7 +51,8 @@
  * new incarnation, in which it is not admitted (`incarnation.ts`). `Recovery` then admits it in one of three ways
  * (`admissionRules.ts`, `recoveryPlan.ts`):
  *
- * 1. By **bootstrap**, at once, if the membership is not active: it is new, or has expired.
+ * 1. By **bootstrap**, at once, if the membership is not active: it is new, or has expired. The masters that are
+ *    admitted this way are its **founders**.
  * 2. By **copy**, if a blocking set of admitted masters can note its ballot and supply their locks (`LockCopier`).
  * 3. By **quarantine** otherwise: it waits until every lock that it lost has expired (`QuarantinePolicy`).
  *
@@ -138,7 +141,7 @@ export class Admission {
     }
 
     const context: AdmissionContext = { master, server, runScript, signal, connectedAtMs: performance.now() };
-    let reading = await this.#store.read(context);
+    let reading = await this.#store.refresh(context);
     // The recoveries of other masters may be waiting for this first reading.
     this.onMasterStateChange();
     for (;;) {
@@ -151,14 +154,14 @@ export class Admission {
         // - A master that rejects writes grants no new locks either, but is still useful. It can be a source for a
         //   copy, and if it is merely out of memory, it still extends and releases locks.
         // - `Master` handles a lost connection. After any other error, the timer sends the next heartbeat.
-        // - A record in a newer format causes no error here. It fails the compare-and-set, and then `read` throws.
+        // - A record in a newer format causes no error here. It fails the compare-and-set, and then `refresh` throws.
         const isAnnounced = await this.#store.writeHeartbeat(reading, entryId).catch(() => true);
         if (isAnnounced && !this.#store.vectors.isSuperseded(reading)) {
           this.#warnIfGuardDiffers(master);
           return admissionProof(reading.guardState, entryId);
         }
       }
-      reading = await this.#store.read(context);
+      reading = await this.#store.refresh(context);
     }
   }
 
@@ -174,7 +177,7 @@ export class Admission {
    */
   async reread(master: Master): Promise<void> {
     const lastReading = this.#store.readings.find((reading) => reading.master === master);
-    if (lastReading !== undefined) await this.#store.read(lastReading);
+    if (lastReading !== undefined) await this.#store.refresh(lastReading);
   }
 
   /** Takes over from the admission of the previous membership, after discovery has named other addresses. */
@@ -264,7 +267,7 @@ export class Admission {
     // After a lost compare-and-set, we try again at once. If we waited for the next interval, processes that are nearer
     // to the master could win every time, and our membership would expire.
     for (;;) {
-      const reading = await this.#store.read(lastReading);
+      const reading = await this.#store.refresh(lastReading);
       if (this.owner.detectStall()) return;
       // The reading may have changed the stored guard, and with it the interval.
       this.#scheduleHeartbeats();

@@ -5,15 +5,8 @@
  * against the reading that it was derived from. A method that returns false has lost such a race: the caller reads
  * again and decides afresh.
  */
-import { MasterError } from '../master/errors';
 import type { Master } from '../master/Master';
-import {
-  type CrashVector,
-  encodeGuardState,
-  type GuardState,
-  type MembershipEntry,
-  UNKNOWN_AGE,
-} from '../protocol/guardRecord';
+import { type CrashVector, type GuardState, type MembershipEntry, UNKNOWN_AGE } from '../protocol/guardRecord';
 import {
   admissionProof,
   type FencingFloor,
@@ -30,19 +23,12 @@ import {
   collectReplicatedMembers,
   type GuardReading,
   hasExpired,
-  hasExpiredByMasterClock,
   minTenureMs,
   toMasterView,
 } from './guardReading';
+import { type CurrentRecord, deleteExpiredEntries, ensureCurrentIncarnation, leaveOrTakeBack } from './guardUpkeep';
 import { type EntryChange, type Heartbeat, isHeartbeatDue, withHeartbeat, withReceipts } from './heartbeat';
 import { hostTimestamp } from './hostClock';
-import {
-  isCurrentIncarnation,
-  isIdleRestart,
-  startFirstIncarnation,
-  stateAfterRestart,
-  stateAfterReturn,
-} from './incarnation';
 import type { CopyScope } from './LockCopier';
 import {
   confirmedAgeMs,
@@ -63,10 +49,6 @@ import { VectorTracker } from './VectorTracker';
  * request. If it is further ahead than this, the clock has been set back.
  */
 const MAX_RECEIPT_LEAD_MS = 200;
-
-const SUPERSEDED =
-  'has been replaced: other processes reach a newer server at this address. Reconnecting to find that server. ' +
-  'If the address now leads back here, this server rejoins once it has been unused for options.restart_guard';
 
 export class GuardStore {
   /**
@@ -211,99 +193,50 @@ export class GuardStore {
   // Reading
 
   /**
-   * Reads a master's guard record and brings it up to date: it starts a new incarnation if the master may have lost
-   * data, and removes the entries of expired memberships. It also takes in the master's crash vector.
+   * Reads a master's guard record as it is stored, and changes nothing.
    *
-   * @throws MasterError if the master fails, if its server is superseded, or if a newer release has written the record
+   * @throws MasterError if the master fails, or if a newer release has written the record
    */
-  async read(context: AdmissionContext): Promise<GuardReading> {
-    const { master, server, runScript, signal } = context;
-    for (;;) {
-      signal.throwIfAborted();
-      const stored = await readGuardRecord(master.address, runScript, this.membership, server, this.copyScope.entryId);
-      const record = await this.#withCurrentIncarnation(context, stored);
-      if (record === null) continue;
-      const reading = await this.#toReading(context, record, record.state);
-
-      const peers = this.readings.filter((peer) => peer.master !== master);
-      for (const vector of this.vectors.storedOn(reading)) this.vectors.merge(vector, peers);
-      if (!this.vectors.isSuperseded(reading)) return this.#recordReading(reading);
-      await this.#leaveOrTakeBack(reading);
-    }
-  }
-
-  /** Returns the record if its incarnation is current. Otherwise it starts one, and null asks for a new reading. */
-  async #withCurrentIncarnation(
-    { server, runScript }: AdmissionContext,
-    record: GuardRecord,
-  ): Promise<(GuardRecord & { readonly state: GuardState }) | null> {
-    const { state } = record;
-    if (state !== null && isCurrentIncarnation(state, server)) {
-      if (state.startedAtMs !== undefined) return { ...record, state };
-      // An earlier release has started the incarnation. All processes must derive its ballot from the same time. If
-      // the master rejects the write, it cannot be admitted for us, but its record is still worth reading.
-      const dated = { ...state, startedAtMs: record.time.clockMs };
-      return compareAndSet({ runScript, record }, dated).then(
-        (isWritten) => (isWritten ? { ...record, stateText: encodeGuardState(dated), state: dated } : null),
-        () => ({ ...record, state }),
-      );
-    }
-
-    const isEmpty = record.stateText === '' && !record.isUsedByFormat1;
-    const started = isEmpty ? startFirstIncarnation(server) : stateAfterRestart(state, server, this.isDurable);
-    const nextState = {
-      ...started,
-      startedAtMs: started.startedAtMs ?? record.time.clockMs,
-      idleRestart: isIdleRestart(record, server) ? started.incarnation : undefined,
-    };
-    const isWritten = await compareAndSet({ runScript, record }, nextState);
-    // Normally we read again, to get either our own state or that of a process that was faster. But a new record
-    // holds nothing except what we wrote, and saving the round trip counts when `open` waits for distant masters.
-    return isWritten && isEmpty ? { ...record, stateText: encodeGuardState(nextState), state: nextState } : null;
+  read({ master, server, runScript }: AdmissionContext): Promise<GuardRecord> {
+    return readGuardRecord(master.address, runScript, this.membership, server, this.copyScope.entryId);
   }
 
   /**
-   * Drops the connection to a superseded server, so that the master's name is resolved again. But the name may have
-   * been pointed back on purpose, so a server that none of our processes has used for a while gets a new incarnation.
-   * Without that wait, two servers behind one name would supersede each other with every connection.
+   * Makes the reading from which decisions start. It brings the record up to date (`guardUpkeep.ts`), and takes in the
+   * master's crash vector. Both can take the vote from a master.
+   *
+   * @throws MasterError like {@link read}, and if the server is superseded
    */
-  async #leaveOrTakeBack(reading: GuardReading): Promise<void> {
-    const { master, server, signal, record, guardState } = reading;
-    signal.throwIfAborted();
-    const ownEntries = [this.membership.id, this.membership.prefixScopedId].flatMap(
-      (id) => guardState.entries[id] ?? [],
-    );
-    if (!ownEntries.every((entry) => hasExpiredByMasterClock(entry, record))) {
-      const error = new MasterError(master.address, 'failover', SUPERSEDED);
-      master.reconnect(error);
-      throw error;
+  async refresh(context: AdmissionContext): Promise<GuardReading> {
+    for (;;) {
+      context.signal.throwIfAborted();
+      const record = await ensureCurrentIncarnation(context, await this.read(context), this.isDurable);
+      if (record === null) continue;
+      const reading = this.#toReading(context, record);
+      await deleteExpiredEntries(reading);
+
+      const peers = this.readings.filter((peer) => peer.master !== context.master);
+      for (const vector of this.vectors.storedOn(reading)) this.vectors.merge(vector, peers);
+      if (!this.vectors.isSuperseded(reading)) return this.#recordReading(reading);
+      if (await leaveOrTakeBack(reading, this.membership)) this.onServerReturned(context.master);
     }
-    const nextState = { ...stateAfterReturn(guardState, server), startedAtMs: record.time.clockMs };
-    if (await compareAndSet(reading, nextState)) this.onServerReturned(master);
   }
 
-  /** Reads the guard records of all other connected masters. Those that fail are left out. */
-  async readPeers({ master }: AdmissionContext): Promise<readonly GuardReading[]> {
+  /** Refreshes the readings of all other connected masters. Those that fail are left out. */
+  async refreshPeers({ master }: AdmissionContext): Promise<readonly GuardReading[]> {
     const peers = this.readings.filter((reading) => reading.master !== master);
-    const results = await Promise.allSettled(peers.map((peer) => this.read(peer)));
+    const results = await Promise.allSettled(peers.map((peer) => this.refresh(peer)));
     return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   }
 
-  /** Measures the ages in a record of the current incarnation, and removes the entries that have expired. */
-  async #toReading(context: AdmissionContext, record: GuardRecord, state: GuardState): Promise<GuardReading> {
+  /** Measures the ages in a record, and leaves out the entries that have expired. */
+  #toReading(context: AdmissionContext, record: CurrentRecord): GuardReading {
+    const { state } = record;
     const ageTracker = this.#lastReadings.get(context.master)?.ageTracker ?? new AgeTracker();
     ageTracker.observe(state, record.claim, record.time.clockMs);
 
-    const entries = Object.entries(state.entries);
-    const liveEntries = entries.filter(([, entry]) => !hasExpired(entry, { ageTracker, record }));
-    const guardState = { ...state, entries: Object.fromEntries(liveEntries) };
-    const reading = { ...context, record, guardState, ageTracker };
-    if (liveEntries.length < entries.length) {
-      // We ignore the expired membership from now on. If one of its processes wakes from a long stall, it must find
-      // that its admission proof is no longer valid. A failed write is repeated at the next reading.
-      await compareAndSet(reading, guardState).catch(() => false);
-    }
-    return reading;
+    const liveEntries = Object.entries(state.entries).filter(([, entry]) => !hasExpired(entry, { ageTracker, record }));
+    return { ...context, record, guardState: { ...state, entries: Object.fromEntries(liveEntries) }, ageTracker };
   }
 
   /** Keeps a reading, and what it shows about our membership. */
@@ -379,7 +312,7 @@ export class GuardStore {
   /** Resolves to null if the peer is not admitted, or if the candidate has been superseded itself. */
   async #noteOn(peer: GuardReading, candidate: GuardReading): Promise<GuardReading | null> {
     const candidateId = this.masterIdOf(candidate.master);
-    for (let reading = peer; ; reading = await this.read(reading)) {
+    for (let reading = peer; ; reading = await this.refresh(reading)) {
       const entryId = this.admittedIdOf(reading);
       if (entryId === null || !this.vectors.isCurrent(candidate)) return null;
       const { entries, vectors } = reading.guardState;
@@ -419,7 +352,7 @@ export class GuardStore {
     const isWritten = await this.#updateEntry(restored, entryId, change, fencingFloor, ballots);
     // A process with an overlapping membership may be starting on the other masters at this very moment. Both of us
     // write first and read afterwards, so at least one sees the other before it counts a vote.
-    if (isWritten) await this.readPeers(reading);
+    if (isWritten) await this.refreshPeers(reading);
     return isWritten;
   }
 
@@ -501,7 +434,7 @@ export class GuardStore {
       withHeartbeat(guardState, heartbeat, change),
       (timestamp) => masterNowMs(record) - ageTracker.minAgeMs(timestamp),
     );
-    if (!(await compareAndSet(reading, nextState, fencingFloor))) return false;
+    if (!(await writeGuardRecord(reading.runScript, record, nextState, fencingFloor))) return false;
 
     // The write may have given ballots to this master and to other founders. They are known only now that they are
     // stored.
@@ -555,15 +488,6 @@ export class GuardStore {
 function findActiveEntry({ entries }: GuardState, ids: readonly MembershipId[]): MembershipEntry | undefined {
   const ownEntries = ids.flatMap((id) => entries[id] ?? []);
   return ownEntries.find((entry) => entry.status !== 'pending') ?? ownEntries.find((entry) => entry.wasSeenActive);
-}
-
-/** Replaces the guard state. Resolves to false if any process has changed it since the reading. */
-function compareAndSet(
-  { runScript, record }: Pick<GuardReading, 'runScript' | 'record'>,
-  nextState: GuardState,
-  fencingFloor?: FencingFloor,
-): Promise<boolean> {
-  return writeGuardRecord(runScript, record, nextState, fencingFloor);
 }
 
 /**

@@ -6,12 +6,11 @@
  * cannot vote and sleeps briefly. All progress is stored in the guard records, so any number of processes can work on
  * the same master, and any of them can crash halfway.
  */
-import { isKeySpecific, MasterError, type MasterErrorKind } from '../master/errors';
+import { isKeySpecific, MasterError } from '../master/errors';
 import type { Master } from '../master/Master';
 import { isConnected, isStarting } from '../master/MasterState';
 import { ROUND_LIMIT_MS } from '../protocol/constants';
 import type { Ballot, GuardState } from '../protocol/guardRecord';
-import { Notifier, sleep } from '../time/sleep';
 import {
   coversOverlapping,
   decideAdmission,
@@ -26,39 +25,10 @@ import type { GuardStore } from './GuardStore';
 import { LockCopier } from './LockCopier';
 import { blockingSetSize } from './membership';
 import { planImmediateAdmission, planRecovery, type RemainingWaits } from './recoveryPlan';
-
-/** How long to sleep between the steps of a recovery. */
-const POLL_INTERVAL_MS = 200;
-const MIN_POLL_INTERVAL_MS = 20;
-
-/** The same during a quarantine. That can last for minutes, and every process polls. */
-const QUARANTINE_POLL_INTERVAL_MS = 1_000;
-
-/** Masters that are started together are expected to come up within this time of each other. */
-const STARTUP_SPREAD_MS = 1_000;
+import { RecoveryWaits, reportCopy, reportFailedCopy } from './RecoveryWaits';
 
 /** A master with more keys than this takes dozens of round trips to scan, which a short-lived process may not outlast. */
 const MAX_QUICK_SCAN_KEYS = 10_000;
-
-const MAY_HAVE_LOST_LOCKS = 'may have lost locks';
-const RESTORING = `${MAY_HAVE_LOST_LOCKS}; restoring them from the other masters`;
-const NEEDS_MAJORITY =
-  'is new or has lost data, and a majority of the masters must be reachable to tell which; check the others';
-const NEW_OR_LOST =
-  'is either new or has lost its data, and a master that cannot be reached may know which. ' +
-  'If the masters are new, start the missing one, or take a first lock to set them up without it. ' +
-  'If they have been in use, locks may still be held: bring the missing master back, ' +
-  'or start no new process until options.restart_guard has passed';
-const AWAITS_NEW_OR_LOST =
-  'is not in use, and another master is either new or has lost its data; bring back the master that cannot be reached';
-
-const WAIT_DESCRIPTIONS: Readonly<Record<DeferredAdmission, string>> = {
-  'copy-locks': `${MAY_HAVE_LOST_LOCKS}, and too few masters are ready to restore them`,
-  'await-membership-expiry':
-    'is waiting for the locks of processes that use a different, overlapping set of masters to expire',
-  'await-other-copy':
-    'may have lost locks, some of which only processes with an earlier release or a different set of masters can restore',
-};
 
 /** What one step has found out before it decides. */
 interface Survey {
@@ -78,11 +48,10 @@ interface Survey {
 
 export class Recovery {
   readonly #copier: LockCopier;
-  /** Ends the current sleep of each candidate early. */
-  readonly #notifier = new Notifier();
+  readonly #waits: RecoveryWaits;
   /**
-   * How old an incarnation must be before a copy covers the locks of other memberships: W in docs/internals/protocol.md. Their
-   * processes do not see our note.
+   * How long the candidate's tenure must be before a copy covers the locks of other memberships, whose processes do not see
+   * our note. This is W in docs/internals/protocol.md.
    *
    * Suppose that B grants them a lock and restarts empty while the request to A is still on its way. If we copied from A and
    * C at once, B would miss the lock, and the client could still count the votes of A and B. A vote counts only within
@@ -102,16 +71,17 @@ export class Recovery {
     private readonly masters: readonly Master[],
     private readonly store: GuardStore,
     driftFactor: number,
-    private readonly startupDeadlineMs: number,
+    startupDeadlineMs: number,
     private readonly isOnlyLooking: boolean,
   ) {
     this.#copier = new LockCopier(masters);
+    this.#waits = new RecoveryWaits(store, startupDeadlineMs);
     this.#copyDelayMs = ROUND_LIMIT_MS * (1 + 3 * Math.max(0.01, driftFactor)) + 4;
   }
 
   /** Ends all sleeps, because some master's state has changed and a decision may now be possible. */
   wake(): void {
-    this.#notifier.notifyAll();
+    this.#waits.wake();
   }
 
   /**
@@ -124,18 +94,10 @@ export class Recovery {
     const remaining = this.#remainingWaits(candidate);
     // This applies after the quarantine too. An admission would end the other process's copy, and the candidate would
     // never get the remaining run markers.
-    if (this.#copier.isClaimedByOther(candidate)) {
-      // Most copies are over within milliseconds, so the polls start short and grow with the time spent waiting.
-      const delayMs = Math.min(
-        POLL_INTERVAL_MS,
-        MIN_POLL_INTERVAL_MS + (performance.now() - candidate.connectedAtMs) / 2,
-      );
-      const message = `${MAY_HAVE_LOST_LOCKS}; another process is restoring them`;
-      return this.#reportAndSleep(candidate, 'recovering', message, delayMs);
-    }
+    if (this.#copier.isClaimedByOther(candidate)) return this.#waits.forOtherProcess(candidate);
     // A master that is still connecting may complete a majority of new masters, or be the only one that knows of
     // another membership. Its connection will soon succeed or fail, so wait for that.
-    if (this.#isAnyPeerUnread(candidate)) return this.#sleep(candidate, POLL_INTERVAL_MS);
+    if (this.#isAnyPeerUnread(candidate)) return this.#waits.beforeRetry(candidate);
 
     const survey = await this.#survey(candidate, remaining);
     // Nothing may be sent after the lock has been closed.
@@ -179,7 +141,7 @@ export class Recovery {
     const startingPeers = this.masters.filter((master) => master !== candidate.master && isStarting(master.state));
     const previousStates = new Set(this.store.readings.map(({ record }) => record.stateText));
 
-    const peers = await this.store.readPeers(candidate);
+    const peers = await this.store.refreshPeers(candidate);
     const arePeersUnchanged = peers.every(({ record }) => previousStates.has(record.stateText));
     return { candidate, peers, remaining, wasSeenActive, arePeersUnchanged, isPeerMissing, startingPeers };
   }
@@ -233,13 +195,9 @@ export class Recovery {
     const { candidate, peers, wasSeenActive, arePeersUnchanged } = survey;
     const { store } = this;
     const { membership } = store;
-    if (
-      this.isOnlyLooking &&
-      !store.wasSeenActive &&
-      mayBeNewOrLost(membership, store.viewsOf([candidate, ...peers]))
-    ) {
-      const message = looksUnused(store.viewOf(candidate)) ? NEW_OR_LOST : AWAITS_NEW_OR_LOST;
-      return this.#reportAndSleep(candidate, 'quarantined', message, QUARANTINE_POLL_INTERVAL_MS);
+    const mustNotGuess = this.isOnlyLooking && !store.wasSeenActive;
+    if (mustNotGuess && mayBeNewOrLost(membership, store.viewsOf([candidate, ...peers]))) {
+      return this.#waits.forAllMasters(candidate, looksUnused(store.viewOf(candidate)));
     }
 
     const plan = planImmediateAdmission({
@@ -276,7 +234,7 @@ export class Recovery {
   }
 
   async #recover(survey: Survey, reason: DeferredAdmission): Promise<void> {
-    const { candidate, peers, remaining } = survey;
+    const { candidate, peers, remaining, isPeerMissing } = survey;
     const { store } = this;
     // The heartbeat gives the candidate its ballot, and shows other memberships that ours is waiting.
     const guardState = this.#withKnownDataLoss(survey);
@@ -300,19 +258,21 @@ export class Recovery {
 
     switch (plan.kind) {
       case 'await-majority':
-        return this.#reportAndSleep(candidate, mayBeNew ? 'unadmitted' : 'recovering', NEEDS_MAJORITY);
-      case 'await-membership-expiry':
-        return this.#reportWait(survey, reason, Math.max(0, ...store.overlapping.map((other) => other.maxWaitMs)));
+        return this.#waits.forMajority(candidate, mayBeNew);
+      case 'await-membership-expiry': {
+        const remainingMs = Math.max(0, ...store.overlapping.map((other) => other.maxWaitMs));
+        return this.#waits.forExpiry(candidate, reason, remainingMs, isPeerMissing);
+      }
       case 'await-copy-delay':
-        return this.#awaitCopyDelay(survey);
+        return this.#waits.forCopyDelay(candidate, remaining.copyDelayMs);
       case 'await-sources':
-        return this.#sleep(candidate, MIN_POLL_INTERVAL_MS);
+        return this.#waits.forStartingSource(candidate);
       case 'copy':
         return this.#copyOrFallBack(survey, plan.sources);
       case 'end-quarantine':
         return this.#endQuarantine(survey);
       case 'stay-quarantined':
-        return this.#reportWait(survey, reason, remaining.quarantineMs);
+        return this.#waits.forExpiry(candidate, reason, remaining.quarantineMs, isPeerMissing);
     }
   }
 
@@ -338,7 +298,7 @@ export class Recovery {
       this.#handleCopyError(candidate, error);
       if (remaining.quarantineMs <= 0) return this.#endQuarantine(survey);
     }
-    return this.#sleep(candidate, POLL_INTERVAL_MS);
+    return this.#waits.beforeRetry(candidate);
   }
 
   /** Returns whether the copy is complete, and the candidate's guard record says so. */
@@ -346,13 +306,13 @@ export class Recovery {
     const { store } = this;
     const sourceMasters = sources.map(({ master }) => master);
     // A running process reports the data loss. One that is just opening waits for the copy, which is usually quick.
-    if (candidate.master.state.kind !== 'connecting') report(candidate, 'recovering', RESTORING);
-    const onProgress = (count: number): void => report(candidate, 'recovering', `${RESTORING}, ${count} so far`);
+    if (candidate.master.state.kind !== 'connecting') reportCopy(candidate);
+    const onProgress = (count: number): void => reportCopy(candidate, count);
     if (!(await this.#copier.copy(candidate, store.copyScope, sourceMasters, onProgress))) return false;
 
     // The copy took time. Meanwhile the candidate may have lost data again, or another membership may have appeared.
-    const peers = await store.readPeers(candidate);
-    const current = await store.read(candidate);
+    const peers = await store.refreshPeers(candidate);
+    const current = await store.refresh(candidate);
     if (current.guardState.incarnation !== candidate.guardState.incarnation) return false;
     if (!store.areSourcesCurrent(sources)) return false;
 
@@ -372,11 +332,10 @@ export class Recovery {
     // If the candidate itself fails, its `Master` must reconnect. A key that holds other data is no reason for that:
     // the key may expire or be deleted.
     if (!isFromSource && error.kind !== 'foreign-key') throw error;
-    if (isFromSource && error.kind === 'no-permission' && isKeySpecific(error.message))
+    if (isFromSource && error.kind === 'no-permission' && isKeySpecific(error.message)) {
       this.store.limitCopiesToPrefix();
-
-    const failure = `restoring them failed and will be retried: ${error.address}: ${error.message}`;
-    report(candidate, 'recovering', `${MAY_HAVE_LOST_LOCKS}; ${failure}`);
+    }
+    reportFailedCopy(candidate, error);
   }
 
   /** Admits a candidate whose lost locks have all expired. */
@@ -386,57 +345,13 @@ export class Recovery {
     const sources = peers.filter((peer) => peer.master.state.kind === 'ready' && !this.#isCopyOverdue(remaining, peer));
     await Promise.allSettled(sources.map(({ master }) => this.#copier.copy(candidate, store.copyScope, [master])));
 
-    const current = await store.read(candidate);
+    const current = await store.refresh(candidate);
     if (current.guardState.incarnation !== candidate.guardState.incarnation) return;
+    // Another process may have taken the claim instead of us, and its copy must not be cut short.
     if (this.#copier.isClaimedByOther(current)) return;
     // Fencing tokens do not expire, and the candidate may have been the last master to know the highest one. So its
     // counter continues from ahead of its clock, for the reason given at `canRecoverFencingToken`.
     const fencingFloor = { ...store.fencingFloorFrom(peers), isAboveClock: true };
     await store.markAdmitted(current, store.copyScope.entryId, [], fencingFloor);
   }
-
-  // Waiting
-
-  #awaitCopyDelay({ candidate, remaining: { copyDelayMs } }: Survey): Promise<void> {
-    const message = `${RESTORING} starts in ${Math.ceil(copyDelayMs)} ms`;
-    // The other membership's own processes may finish their copy sooner.
-    return this.#reportAndSleep(candidate, 'recovering', message, Math.min(POLL_INTERVAL_MS, copyDelayMs));
-  }
-
-  /** Reports a long wait, and sleeps for a small part of it. */
-  #reportWait(survey: Survey, reason: DeferredAdmission, remainingMs: number): Promise<void> {
-    const kind = this.#stateDuringWait(survey, reason);
-    const message = `${WAIT_DESCRIPTIONS[reason]}; rejoins within ${Math.ceil(remainingMs / 1000)} s`;
-    const intervalMs = kind === 'quarantined' ? QUARANTINE_POLL_INTERVAL_MS : POLL_INTERVAL_MS;
-    return this.#reportAndSleep(survey.candidate, kind, message, Math.min(intervalMs, remainingMs));
-  }
-
-  /** This choice only affects what callers and operators see. The candidate cannot vote in any of these states. */
-  #stateDuringWait({ isPeerMissing }: Survey, reason: DeferredAdmission): MasterErrorKind {
-    // Masters that are started together come up one by one, and the next one may make the wait unnecessary. While the
-    // state is `unadmitted`, `open` keeps waiting, and nobody is warned of a quarantine.
-    const lastConnectionMs = Math.max(...this.store.readings.map(({ connectedAtMs }) => connectedAtMs));
-    const deadlineMs = Math.min(this.startupDeadlineMs, lastConnectionMs + STARTUP_SPREAD_MS);
-    if (isPeerMissing && performance.now() < deadlineMs) return 'unadmitted';
-    return reason === 'await-other-copy' ? 'recovering' : 'quarantined';
-  }
-
-  #reportAndSleep(
-    candidate: GuardReading,
-    kind: MasterErrorKind,
-    message: string,
-    delayMs = POLL_INTERVAL_MS,
-  ): Promise<void> {
-    report(candidate, kind, message);
-    return this.#sleep(candidate, delayMs);
-  }
-
-  #sleep({ signal }: GuardReading, delayMs: number): Promise<void> {
-    return sleep(delayMs, signal, this.#notifier);
-  }
-}
-
-/** Sets the master's state, and the reason that appears in `status` and in errors. */
-function report({ master }: GuardReading, kind: MasterErrorKind, message: string): void {
-  master.reportNotVoting(new MasterError(master.address, kind, message));
 }

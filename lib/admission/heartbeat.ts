@@ -114,7 +114,7 @@ export function withHeartbeat(state: GuardState, heartbeat: Heartbeat, change: E
 /**
  * An incarnation joins a membership with the heartbeat that gives it its ballot, and the time stays until the admission.
  * It is stored even if the writer knows of no previous server, because the writer may be unable to reach the masters that
- * know of one. An admission for one key prefix leaves it in place for the processes with other prefixes.
+ * know of one. An admission for one key prefix keeps it for the processes with other prefixes.
  */
 function joinTimesToStore(state: GuardState, heartbeat: Heartbeat, entry: MembershipEntry): GuardState['joinedAtMs'] {
   const { entryId, masterClockMs } = heartbeat;

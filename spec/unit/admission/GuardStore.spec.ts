@@ -36,7 +36,7 @@ async function read(overrides: Partial<GuardState>): Promise<Fixture> {
   } as unknown as Master;
   const server = parseServerInfo('run_id:run\r\n', 1, null);
   const store = new GuardStore(ownMembership('A'), [master], false);
-  const reading = await store.read({
+  const reading = await store.refresh({
     master,
     server,
     runScript,

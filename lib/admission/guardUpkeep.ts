@@ -1,0 +1,98 @@
+/**
+ * The three writes that a guard record may need before anything is concluded from it. Whichever process reads the record
+ * first makes them, in `GuardStore.refresh`. None of them gives a master a vote: each can only take one away.
+ */
+import { MasterError } from '../master/errors';
+import { encodeGuardState, type GuardState } from '../protocol/guardRecord';
+import { type GuardRecord, writeGuardRecord } from '../protocol/guardScripts';
+import { type AdmissionContext, type GuardReading, hasExpiredByMasterClock } from './guardReading';
+import {
+  isCurrentIncarnation,
+  isIdleRestart,
+  startFirstIncarnation,
+  stateAfterRestart,
+  stateAfterReturn,
+} from './incarnation';
+import type { Membership } from './membership';
+
+const SUPERSEDED =
+  'has been replaced: other processes reach a newer server at this address. Reconnecting to find that server. ' +
+  'If the address now leads back here, this server rejoins once it has been unused for options.restart_guard';
+
+/** A guard record whose state was written since the server's last restart or promotion. */
+export type CurrentRecord = GuardRecord & { readonly state: GuardState };
+
+/**
+ * Starts a new incarnation if the master may have lost data.
+ *
+ * @param isDurable whether this process has `options.durable`
+ * @returns the record with its current incarnation, or null if it must be read again
+ */
+export async function ensureCurrentIncarnation(
+  context: AdmissionContext,
+  record: GuardRecord,
+  isDurable: boolean,
+): Promise<CurrentRecord | null> {
+  const { server } = context;
+  const { state } = record;
+  if (state !== null && isCurrentIncarnation(state, server)) {
+    if (state.startedAtMs !== undefined) return { ...record, state };
+    // An earlier release has started the incarnation. All processes must derive its ballot from the same time. If the
+    // master rejects the write, it cannot be admitted for us, but its record is still worth reading.
+    const dated = { ...state, startedAtMs: record.time.clockMs };
+    return replaceState(context, record, dated).catch(() => ({ ...record, state }));
+  }
+
+  const isEmpty = record.stateText === '' && !record.isUsedByFormat1;
+  const started = isEmpty ? startFirstIncarnation(server) : stateAfterRestart(state, server, isDurable);
+  const written = await replaceState(context, record, {
+    ...started,
+    startedAtMs: started.startedAtMs ?? record.time.clockMs,
+    idleRestart: isIdleRestart(record, server) ? started.incarnation : undefined,
+  });
+  // Normally we read again, to get either our own state or that of a process that was faster. But a new record holds
+  // nothing except what we wrote, and saving the round trip counts when `open` waits for distant masters.
+  return isEmpty ? written : null;
+}
+
+/**
+ * Deletes the entries that the reading has left out because they have expired. This process ignores those memberships
+ * from now on. If one of their processes wakes from a long stall, it must find that its admission proof is no longer
+ * valid. A write that fails is repeated at the next reading.
+ */
+export async function deleteExpiredEntries(reading: GuardReading): Promise<void> {
+  const { record, guardState } = reading;
+  const hasExpiredEntry = Object.keys(record.state?.entries ?? {}).some((id) => !(id in guardState.entries));
+  if (hasExpiredEntry) await replaceState(reading, record, guardState).catch(() => null);
+}
+
+/**
+ * Drops the connection to a superseded server, so that the master's name is resolved again. But the name may have been
+ * pointed back on purpose, so a server that none of our processes has used for a while gets a new incarnation. Without
+ * that wait, two servers behind one name would supersede each other with every connection.
+ *
+ * @returns whether this process has started that incarnation
+ * @throws MasterError if the connection was dropped
+ */
+export async function leaveOrTakeBack(reading: GuardReading, { id, prefixScopedId }: Membership): Promise<boolean> {
+  const { master, server, signal, record, guardState } = reading;
+  signal.throwIfAborted();
+  const ownEntries = [id, prefixScopedId].flatMap((entryId) => guardState.entries[entryId] ?? []);
+  if (!ownEntries.every((entry) => hasExpiredByMasterClock(entry, record))) {
+    const error = new MasterError(master.address, 'failover', SUPERSEDED);
+    master.reconnect(error);
+    throw error;
+  }
+  const nextState = { ...stateAfterReturn(guardState, server), startedAtMs: record.time.clockMs };
+  return (await replaceState(reading, record, nextState)) !== null;
+}
+
+/** Returns the record as it is after the write, or null if another process has changed it since it was read. */
+async function replaceState(
+  { runScript }: AdmissionContext,
+  record: GuardRecord,
+  state: GuardState,
+): Promise<CurrentRecord | null> {
+  const isWritten = await writeGuardRecord(runScript, record, state);
+  return isWritten ? { ...record, stateText: encodeGuardState(state), state } : null;
+}
