@@ -47,6 +47,11 @@ describe('The guard record codec', function () {
       expect(encodeGuardState(decode(text))).to.equal(rewriteByRelease(text));
   });
 
+  it('re-encodes each guard state of 484aa85d to the same bytes', () => {
+    expect(goldenStates('484aa85d')).to.have.length.above(5);
+    for (const text of goldenStates('484aa85d')) expect(encodeGuardState(decode(text))).to.equal(text);
+  });
+
   // 481c692 writes the fields of an entry in another order, which no release depends on.
   it('completes each guard state of 481c692 with the same defaults as 62f238e7 does', () => {
     expect(goldenStates('481c692')).to.have.length.above(5);
@@ -55,7 +60,7 @@ describe('The guard record codec', function () {
     }
   });
 
-  for (const commit of ['481c692', '62f238e7'] as const) {
+  for (const commit of ['481c692', '62f238e7', '484aa85d'] as const) {
     it(`re-encodes each copy claim of ${commit} to the same bytes`, () => {
       const claims = goldenRecords(commit)
         .flatMap(({ fields }) => Object.entries(fields))
