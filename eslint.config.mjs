@@ -63,6 +63,9 @@ function importRules(layer, path = `lib/${layer}/`) {
       message: `lib/${layer}/ may import only from the layers below it. See LAYERS in eslint.config.mjs.`,
     });
   }
+  if (layer !== 'time') {
+    patterns.push({ regex: '/time/fakeTimers$', message: 'Only lib/time knows about fake timers. Use lostTimers.ts.' });
+  }
   const paths = layer === 'cli' ? [] : TIMER_MODULES;
   return {
     files: [path.endsWith('/') ? `${path}**/*.ts` : path],

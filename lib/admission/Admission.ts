@@ -234,7 +234,7 @@ export class Admission {
     if (this.#isClosed || this.#hasSingleMaster) return;
     // The entry expires by the guard that is stored on the masters, which can be shorter than the configured one.
     const intervalMs = heartbeatIntervalMs(Math.min(this.membership.guardMs, this.#store.membership.guardMs));
-    const isRunning = this.#heartbeatTimer !== null && !this.#heartbeatTimer.isStale;
+    const isRunning = this.#heartbeatTimer !== null && !this.#heartbeatTimer.isLost;
     if (isRunning && intervalMs === this.#heartbeatIntervalMs) return;
 
     this.#heartbeatTimer?.clear();

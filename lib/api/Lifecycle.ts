@@ -27,7 +27,7 @@ import type { OpenProgress } from '../quorum/MasterSet';
 import { isTransientOpenError } from '../quorum/openErrors';
 import { OutageLimit } from '../quorum/Outage';
 import { runDetached } from '../time/detached';
-import { TimerOrigin } from '../time/fakeTimers';
+import { TimerOrigin } from '../time/lostTimers';
 import { sleep, withTimeout } from '../time/sleep';
 import { openSession } from './openSession';
 import type { Session } from './Session';
@@ -194,7 +194,7 @@ export class Lifecycle {
     const outageLimit = new OutageLimit(this.#outage, outageTimeoutMs, nodeTimeoutMs);
     outageLimit.onAttempt(nowMs, false);
 
-    const running = this.#demand?.timers.isStale === false ? this.#demand : null;
+    const running = this.#demand?.timers.isLost === false ? this.#demand : null;
     const demand = running ?? { calls: new Set<WaitingCall>(), timers: new TimerOrigin() };
     const startsFirstAttempt = running === null && this.#outage.sinceMs === Infinity;
     let call!: WaitingCall;
@@ -273,7 +273,7 @@ export class Lifecycle {
   /** Waits for the current attempt, or for a new one if there is none. */
   async #joinAttempt(context: ContextLike, closing: AbortSignal): Promise<void> {
     // An attempt whose timers will never fire might never end, so it is abandoned and started again.
-    if (this.#state.kind === 'opening' && this.#state.timers.isStale) void this.#endSession(null, 0);
+    if (this.#state.kind === 'opening' && this.#state.timers.isLost) void this.#endSession(null, 0);
     while (this.#state.kind === 'closing') {
       await this.#state.closed;
       closing.throwIfAborted();

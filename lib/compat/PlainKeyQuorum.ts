@@ -2,7 +2,7 @@
  * The plain keys of one lock on several independent Redis Clusters. A host that runs the `redlock` package needs them on
  * a majority of the clusters, so holding them on a majority excludes that host, and tolerates the same failures.
  */
-import { majority } from '../admission/membership';
+import { majority } from '../config/majority';
 import { PlainKeyError, type DeleteResult, type PlainKeyExpiry, type PlainKeys, type WriteResult } from './PlainKeys';
 
 /** The plain keys of a lock, on one cluster or on several. */

@@ -62,8 +62,7 @@ export class OrphanCleaner {
   /** Schedules background passes until no orphan is due or the master is no longer ready. */
   schedule(): void {
     if (!this.#hasWork()) return;
-    // A fake timer that an application's test has removed will never fire.
-    if (this.#timer?.isStale === true) this.stop();
+    if (this.#timer?.isLost === true) this.stop();
     this.#timer ??= new Timer(() => this.#runScheduledPass(), this.#backoff.next());
   }
 

@@ -1,6 +1,7 @@
 /** The lock keys of a `memory://` master: who holds each key, and until when. */
 import { RESERVED_PREFIX } from '../protocol/constants';
 import { kindOf } from '../protocol/lockKinds';
+import { ForwardClock } from '../time/Stopwatch';
 
 /** One token on a key. As on a real master, a reservation is stored in place of a token. */
 export interface KeyHolder {
@@ -19,8 +20,7 @@ export function isReader(holder: KeyHolder): boolean {
 /** Keys expire lazily, when they are read, so a `memory://` master needs no timers. */
 export class MemoryKeys {
   readonly #holders = new Map<string, readonly KeyHolder[]>();
-  #lastWallMs = 0;
-  #clockMs = 0;
+  readonly #clock = new ForwardClock();
 
   /** All keys, including some that have expired. */
   names(): readonly string[] {
@@ -29,7 +29,7 @@ export class MemoryKeys {
 
   /** The live holders of a key. */
   holdersOf(key: string): readonly KeyHolder[] {
-    const nowMs = this.#nowMs();
+    const nowMs = this.#clock.nowMs();
     const holders = (this.#holders.get(key) ?? []).filter(({ expiryMs }) => expiryMs > nowMs);
     if (holders.length === 0) this.#holders.delete(key);
     return holders;
@@ -45,7 +45,7 @@ export class MemoryKeys {
   }
 
   remainingMs(holder: KeyHolder): number {
-    return holder.expiryMs - this.#nowMs();
+    return holder.expiryMs - this.#clock.nowMs();
   }
 
   /** The time until the last holder of a key expires. Like PTTL, it is -2 for a free key. */
@@ -55,7 +55,7 @@ export class MemoryKeys {
 
   /** Replaces the holders of a key with `others` and a new one. */
   set(key: string, token: string, ttlMs: number, others: readonly KeyHolder[] = []): void {
-    this.#holders.set(key, [...others, { token, expiryMs: this.#nowMs() + ttlMs }]);
+    this.#holders.set(key, [...others, { token, expiryMs: this.#clock.nowMs() + ttlMs }]);
   }
 
   /** Removes tokens from a key, and returns whether it had any of them. */
@@ -69,16 +69,5 @@ export class MemoryKeys {
 
   clear(): void {
     this.#holders.clear();
-  }
-
-  /**
-   * Follows `Date`, so that a test can expire locks with fake timers. It never runs backwards, because restoring the
-   * real timers would otherwise prolong every lock.
-   */
-  #nowMs(): number {
-    const wallMs = Date.now();
-    this.#clockMs += Math.max(0, wallMs - this.#lastWallMs);
-    this.#lastWallMs = wallMs;
-    return this.#clockMs;
   }
 }

@@ -49,7 +49,7 @@ export class MemoryQueues {
   /** The waiters in the queue of a lock, by the start of the wait, and then in their order of arrival. */
   waitersOf(lockName: string): readonly QueuedWaiter[] {
     const waiters = [...(this.#queues.get(lockName)?.values() ?? [])];
-    // Redis breaks ties by id, which is random. Here ties are common, because fake timers stop the clock.
+    // Redis breaks ties by id, which is random. Here ties are common, because a test may stop the clock.
     return waiters.sort((left, right) => left.startedMs - right.startedMs);
   }
 

@@ -61,7 +61,7 @@ export class MasterClient {
   }
 
   /** Restarts the master's reconnection, admission and health checks, in case the timers they wait for were lost. */
-  resumeAfterTimerChange(): void {
+  resumeAfterLostTimers(): void {
     const { state } = this.master;
     if (state.kind === 'closed') return;
     this.master.connect();

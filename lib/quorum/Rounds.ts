@@ -25,7 +25,7 @@ import { encodeRelease, type QueueAction } from '../protocol/release';
 import { holderIdOf, tokenFactory } from '../protocol/token';
 import type { QueueEntry } from '../protocol/waitQueue';
 import { InFlight } from '../time/InFlight';
-import { LostTimerGuard } from '../time/LostTimerGuard';
+import { LostTimerGuard } from '../time/lostTimers';
 import { sleep, settlesWithin } from '../time/sleep';
 import { Stopwatch, type Clock } from '../time/Stopwatch';
 import { MasterClient } from './MasterClient';
@@ -101,7 +101,7 @@ export class Rounds {
   readonly #onRoundComplete = (): void => this.#inFlight.end();
   readonly #newToken: (kind?: LockKind) => string;
   readonly #timerGuard = new LostTimerGuard(() => {
-    for (const client of this.#clients) client.resumeAfterTimerChange();
+    for (const client of this.#clients) client.resumeAfterLostTimers();
   });
 
   /** @param isNotifying `options.notify`: whether the masters notify waiters by pub/sub */

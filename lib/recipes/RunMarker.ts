@@ -52,7 +52,7 @@ export class RunMarker {
   readonly #isJobExclusive: boolean;
   /**
    * The marker expires by the masters' clocks. The monotonic clock alone would fall behind them if the host is suspended,
-   * or under fake timers that advance only `Date`, and the marker would then last into the next period.
+   * and the marker would then last into the next period.
    */
   #sinceRun = new Stopwatch(systemClock);
   #sinceCall = new Stopwatch(systemClock);

@@ -18,6 +18,30 @@ export const systemClock: Clock = {
 export const systemMicros = (): number => Math.round((performance.timeOrigin + performance.now()) * 1000);
 
 /**
+ * Whether more than `ageMs` have passed since a reading of the monotonic clock. A reading that lies as far in the future is
+ * from a clock that a test has replaced, and counts as old too.
+ */
+export function isOlderThan(readingMs: number, ageMs: number): boolean {
+  return Math.abs(performance.now() - readingMs) > ageMs;
+}
+
+/**
+ * A clock that follows `Date`, so that a test can expire `memory://` locks with fake timers. It never runs backwards,
+ * because restoring the real timers would otherwise prolong every lock.
+ */
+export class ForwardClock {
+  #lastWallMs = 0;
+  #nowMs = 0;
+
+  nowMs(): number {
+    const wallMs = Date.now();
+    this.#nowMs += Math.max(0, wallMs - this.#lastWallMs);
+    this.#lastWallMs = wallMs;
+    return this.#nowMs;
+  }
+}
+
+/**
  * Measures the time since its creation, and errs only towards too much, which shortens a lock's validity.
  *
  * Neither clock is safe by itself. The monotonic clock stops while the host is suspended, and the wall clock can be set

@@ -8,7 +8,8 @@
  */
 
 import { runDetached } from './detached';
-import { timerGeneration, TimerOrigin } from './fakeTimers';
+import { timerGeneration } from './fakeTimers';
+import { TimerOrigin } from './lostTimers';
 
 /** The longest delay that `setTimeout` supports. Node fires a timer with a longer delay after 1 ms. */
 export const MAX_TIMER_MS = 2_147_483_647;
@@ -77,6 +78,14 @@ export class SharedTimer {
     this.#startedMs = nowMs;
     this.#timer?.clear();
     this.#timer = this.#dueMs === Infinity ? null : new Timer(this.#fire, Math.max(0, this.#dueMs - nowMs), true);
+  }
+
+  /**
+   * Makes the timer fire no later than `delayMs` after an earlier event. An event that appears to lie in the future, because
+   * a test has replaced the clock, counts as happening now.
+   */
+  startAfter(eventMs: number, delayMs: number): void {
+    this.start(Math.min(eventMs, performance.now()) + delayMs);
   }
 
   stop(): void {

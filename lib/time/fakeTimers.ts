@@ -1,5 +1,5 @@
 /**
- * The only code that knows whether timers are fake.
+ * The only code that knows whether timers are fake. Only this folder may import it; the others use `lostTimers.ts`.
  *
  * An application's tests may replace the global timer functions (Jest, Vitest, Sinon, node:test) while a lock is open,
  * and restore them later. A timer that was started under the replacement then never fires, so the work that depends on
@@ -16,6 +16,11 @@ let generation = 0;
 /** Whether a timer that is started now fires by itself. A fake timer may fire only when the test advances its clock. */
 export function areTimersReal(): boolean {
   return setTimeout === nativeSetTimeout;
+}
+
+/** Whether `startedBy` is Node's own `setTimeout`, and is still installed. */
+export function areTimersNative(startedBy: typeof setTimeout): boolean {
+  return startedBy === nativeSetTimeout && areTimersReal();
 }
 
 /** Whether `startedBy` belongs to fake timers that have since been removed, so that its timers will never fire. */
@@ -35,19 +40,4 @@ export function timerGeneration(): number {
     generation += 1;
   }
   return generation;
-}
-
-/** Remembers which timer functions were installed when an operation began. */
-export class TimerOrigin {
-  readonly #startedBy = setTimeout;
-
-  /** Whether the timers that the operation started will never fire. */
-  get isStale(): boolean {
-    return isFromRemovedFakeTimers(this.#startedBy);
-  }
-
-  /** Whether those timers are Node's own, and no test has replaced the timer functions at present. */
-  get isNative(): boolean {
-    return this.#startedBy === nativeSetTimeout && areTimersReal();
-  }
 }

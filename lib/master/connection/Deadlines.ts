@@ -104,8 +104,8 @@ export class Deadlines {
       this.#probe = probe;
       this.#aheadOfProbe = this.inFlight;
     }
-    // An application's test has removed its fake timers. The start times may come from a fake clock, so restart them.
-    if (this.#timer?.isStale === true) {
+    // A lost timer means that the clock may have been replaced too, so the start times can no longer be compared with it.
+    if (this.#timer?.isLost === true) {
       this.#stopTimer();
       this.#startedMs.fill(nowMs);
     }

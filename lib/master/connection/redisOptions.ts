@@ -145,10 +145,10 @@ export async function disconnect(redis: Redis): Promise<void> {
       redis.stream?.once('close', resolve);
     });
   redis.disconnect();
-  // ioredis destroys the socket from a timer, which would not fire while an application's test uses fake timers.
+  // ioredis would destroy the socket from a timer, and `close` must finish even if that timer is lost (see lib/time).
   redis.stream?.destroy();
   await ended;
-  // A fake `clearTimeout` cannot clear a real reconnect timer. Make sure that such a timer does nothing when it fires.
+  // ioredis cannot clear its reconnect timer if the timer functions have been replaced, so make sure that it does nothing.
   redis.connect = async () => {};
   redis.removeAllListeners();
   // The socket may still report errors, and ioredis prints those that have no listener.

@@ -5,7 +5,7 @@
  */
 
 import type { MasterEndpoint } from '../../config/MasterEndpoint';
-import { LostTimerGuard } from '../../time/LostTimerGuard';
+import { LostTimerGuard } from '../../time/lostTimers';
 import { Notifier, sleep } from '../../time/sleep';
 import { mayHaveMoved } from '../errors';
 import type { Master } from '../Master';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
-import { LostTimerGuard } from '../../../lib/time/LostTimerGuard';
+import { LostTimerGuard } from '../../../lib/time/lostTimers';
 import { timerGeneration } from '../../../lib/time/fakeTimers';
 import { settlesWithin } from '../../../lib/time/sleep';
 import { SharedTimer, Timer } from '../../../lib/time/Timer';
@@ -35,11 +35,11 @@ describe('Timer', () => {
     const native = new Timer(nothing, LONG);
     replace();
     const replaced = new Timer(nothing, LONG);
-    expect([native.isStale, replaced.isStale]).to.eql([false, false]);
+    expect([native.isLost, replaced.isLost]).to.eql([false, false]);
     restore();
-    expect([native.isStale, replaced.isStale]).to.eql([false, true]);
+    expect([native.isLost, replaced.isLost]).to.eql([false, true]);
     replace();
-    expect([native.isStale, replaced.isStale]).to.eql([false, true]);
+    expect([native.isLost, replaced.isLost]).to.eql([false, true]);
     native.clear();
   });
 
