@@ -36,7 +36,8 @@ describe('A release that only the previous primary behind a name has confirmed',
         connections: [name, ...others].map(({ port }) => ({ host: '127.0.0.1', port })),
         options: { node_timeout: 10_000, restart_guard: TTL_MS, logger: { warn() {} } },
       });
-      await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
+      const areReady = (): boolean => lock.getStatus().masters.every(({ state }) => state === 'ready');
+      await until(areReady, 'all masters are ready');
       if (replicaStarts === 'after') await replicate(primary, replica);
       const isOn = async (server: RedisServer): Promise<boolean> => (await server.command('EXISTS', 'key')) === 1;
 
@@ -52,7 +53,9 @@ describe('A release that only the previous primary behind a name has confirmed',
       await until(async () => {
         await lock.tryAcquireLock(null, `probe ${performance.now()}`, TTL_MS);
         return String(await replica.command('KEYS', 'probe *')) !== '';
-      }, 'the new primary grants locks');
+      }, 'the lock has reached the new primary');
+      // A recovery may have copied the probe, and the releases are repeated only after it.
+      await until(areReady, 'the new primary votes');
       expect(await isOn(replica)).to.equal(false);
     });
   }
