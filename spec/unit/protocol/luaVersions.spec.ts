@@ -31,21 +31,15 @@ function nameOf(node: Node): string {
 
 /** Whether the value comes unconverted from an argument, a reply, a string function or one of these variables. */
 function mayBeText(node: Expression, textNames: ReadonlySet<string>): boolean {
-  switch (node.type) {
-    case 'Identifier':
-      return node.name === 'ARGV' || textNames.has(node.name);
-    case 'IndexExpression':
-      return mayBeText(node.base, textNames);
-    case 'LogicalExpression':
-      return (node.operator === 'or' && mayBeText(node.left, textNames)) || mayBeText(node.right, textNames);
-    case 'CallExpression': {
-      const [first] = node.arguments;
-      const isNumericReply = first?.type === 'StringLiteral' && NUMERIC_REPLIES.includes(first.raw);
-      return /^(unpack|redis\.p?call|string\.(sub|match|format))$/.test(nameOf(node.base)) && !isNumericReply;
-    }
-    default:
-      return node.type === 'StringLiteral';
+  if (node.type === 'Identifier') return node.name === 'ARGV' || textNames.has(node.name);
+  if (node.type === 'IndexExpression') return mayBeText(node.base, textNames);
+  if (node.type === 'LogicalExpression') {
+    return (node.operator === 'or' && mayBeText(node.left, textNames)) || mayBeText(node.right, textNames);
   }
+  if (node.type !== 'CallExpression') return node.type === 'StringLiteral';
+  const [first] = node.arguments;
+  const isNumericReply = first?.type === 'StringLiteral' && NUMERIC_REPLIES.includes(first.raw);
+  return /^(unpack|redis\.p?call|string\.(sub|match|format))$/.test(nameOf(node.base)) && !isNumericReply;
 }
 
 const rangeOf = (node: Node): readonly [number, number] => (node as Node & { range: [number, number] }).range;

@@ -50,6 +50,6 @@ describe('A NO_QUORUM error for a call that was never sent', () => {
   });
 
   it('does not say so if the calls have piled up behind a master that is unavailable', () => {
-    expect(messageWith({ kind: 'unavailable', error } as MasterState)).not.to.match(/healthy|overloaded/);
+    expect(messageWith({ kind: 'unavailable', error })).not.to.match(/healthy|overloaded/);
   });
 });
