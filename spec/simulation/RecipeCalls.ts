@@ -2,7 +2,7 @@ import { campaign, type CancelSignal, oncePer, type SingleFlight, singleFlight }
 import type { Checker } from './checker/Checker';
 import { type Client, NODE_TIMEOUT_MS, OPEN_MS } from './Client';
 import type { Environment } from './environment/Environment';
-import type { Candidacy, FlightRequest, PeriodicJob } from './schedule/Schedule';
+import { type Candidacy, type FlightRequest, LEADER_KEY, type PeriodicJob } from './schedule/Schedule';
 
 /**
  * Plays the application code that uses `oncePer`, `campaign` and `singleFlight`, and reports what its callbacks
@@ -159,8 +159,6 @@ function sleep(ms: number, signal?: CancelSignal): Promise<void> {
     signal?.addEventListener('abort', () => resolve());
   });
 }
-
-export const LEADER_KEY = 'leader';
 
 const CAMPAIGN_CODES: readonly unknown[] = ['NOT_OPENED', 'NOT_A_MASTER'];
 

@@ -19,6 +19,7 @@ import { patchLua } from './patchLua';
 import { RECIPE_FAULTS } from './recipeFaults';
 import { PLAIN, type Application } from './schedule/Application';
 import type { Schedule, Step } from './schedule/Schedule';
+import { SHORTCUT_FAULTS } from './shortcutFaults';
 import { VECTOR_FAULTS } from './vectorFaults';
 
 /** A fault that is injected into the library or its masters, to show that the simulation finds it. */
@@ -344,5 +345,6 @@ export const DELIBERATE_FAULTS: readonly DeliberateFault[] = [
     },
   },
   ...VECTOR_FAULTS,
+  ...SHORTCUT_FAULTS,
   ...RECIPE_FAULTS,
 ];

@@ -1,4 +1,6 @@
 /** Helpers for writing deliberate faults and their schedules. */
+import { GuardStore } from '../../lib/admission/GuardStore';
+import type { MasterView } from '../../lib/admission/membership';
 import type { FlightRequest, LeaseRequest, PeriodicJob, Step } from './schedule/Schedule';
 
 /** Returns the original method, so that its replacement can call it. */
@@ -17,6 +19,14 @@ export function replace<Owner extends object, Name extends keyof Owner>(
   return () => {
     owner[name] = original;
   };
+}
+
+/** Overrides some of the facts from which the admission rules decide. */
+export function falsifyViews(facts: Partial<MasterView>): () => void {
+  const viewOf = methodOf(GuardStore.prototype, 'viewOf');
+  return replace(GuardStore.prototype, 'viewOf', function (this: GuardStore, reading) {
+    return { ...viewOf.call(this, reading), ...facts };
+  });
 }
 
 export function acquire(client: number, request: Partial<LeaseRequest> = {}): Step {

@@ -5,7 +5,7 @@ import { FlightGroup, type Outcome } from '../../lib/recipes/FlightGroup';
 import { RunMarker } from '../../lib/recipes/RunMarker';
 import type { DeliberateFault } from './deliberateFaults';
 import { campaign, cutOff, flight, later, methodOf, oncePer, replace } from './faultTools';
-import { LEADER_KEY } from './RecipeCalls';
+import { LEADER_KEY } from './schedule/Schedule';
 
 export const RECIPE_FAULTS: readonly DeliberateFault[] = [
   {

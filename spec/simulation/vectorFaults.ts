@@ -3,14 +3,13 @@ import { AgeTracker } from '../../lib/admission/AgeTracker';
 import { ballotFor } from '../../lib/admission/crashVector';
 import { type GuardReading, hasExpiredByMasterClock } from '../../lib/admission/guardReading';
 import { GuardStore } from '../../lib/admission/GuardStore';
-import type { MasterView } from '../../lib/admission/membership';
 import { Recovery } from '../../lib/admission/Recovery';
 import { VectorTracker } from '../../lib/admission/VectorTracker';
 import { MasterError } from '../../lib/master/errors';
 import { Master } from '../../lib/master/Master';
-import { INCARNATION_LENGTH, ROUND_LIMIT_MS } from '../../lib/protocol/constants';
+import { ROUND_LIMIT_MS } from '../../lib/protocol/constants';
 import type { DeliberateFault } from './deliberateFaults';
-import { acquire, later, methodOf, replace } from './faultTools';
+import { acquire, falsifyViews, later, methodOf, replace } from './faultTools';
 import { patchLua } from './patchLua';
 import { PLAIN } from './schedule/Application';
 import { GUARD_MS, type Step } from './schedule/Schedule';
@@ -208,11 +207,10 @@ export const VECTOR_FAULTS: readonly DeliberateFault[] = [
       later(600, acquire(1)),
     ],
     inject: () => {
-      const minAgeMs = methodOf(AgeTracker.prototype, 'minAgeMs');
-      return replace(AgeTracker.prototype, 'minAgeMs', function (this: AgeTracker, item) {
+      const minTenureMs = methodOf(GuardStore.prototype, 'minTenureMs');
+      return replace(GuardStore.prototype, 'minTenureMs', function (this: GuardStore, reading) {
         // Every incarnation seems to be older than the round limit.
-        const isIncarnation = typeof item === 'string' && item.length === INCARNATION_LENGTH;
-        return Math.max(minAgeMs.call(this, item), isIncarnation ? 1.1 * ROUND_LIMIT_MS : 0);
+        return Math.max(minTenureMs.call(this, reading), 1.1 * ROUND_LIMIT_MS);
       });
     },
   },
@@ -232,7 +230,9 @@ export const VECTOR_FAULTS: readonly DeliberateFault[] = [
     inject: () => {
       const observe = methodOf(AgeTracker.prototype, 'observe');
       return replace(AgeTracker.prototype, 'observe', function (this: AgeTracker, state, claim, masterClockMs) {
-        observe.call(this, { ...state, startedAtMs: (state.startedAtMs ?? 0) - GUARD_MS }, claim, masterClockMs);
+        const startedAtMs = (state.startedAtMs ?? 0) - GUARD_MS;
+        const joins = Object.entries(state.joinedAtMs ?? {}).map(([id, atMs]) => [id, atMs - GUARD_MS] as const);
+        observe.call(this, { ...state, startedAtMs, joinedAtMs: Object.fromEntries(joins) }, claim, masterClockMs);
       });
     },
   },
@@ -254,14 +254,6 @@ export const VECTOR_FAULTS: readonly DeliberateFault[] = [
     inject: () => falsifyViews({ hasRunForGuard: true }),
   },
 ];
-
-/** Overrides some of the facts from which the admission rules decide. */
-function falsifyViews(facts: Partial<MasterView>): () => void {
-  const viewOf = methodOf(GuardStore.prototype, 'viewOf');
-  return replace(GuardStore.prototype, 'viewOf', function (this: GuardStore, reading) {
-    return { ...viewOf.call(this, reading), ...facts };
-  });
-}
 
 /** A process ignores that a server is superseded, but only for as long as it is recovering some master. */
 function acceptSupersededSources(): () => void {

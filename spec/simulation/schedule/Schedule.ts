@@ -89,6 +89,9 @@ export interface PeriodicJob {
   readonly isFailing: boolean;
 }
 
+/** The key for which all campaigns compete. */
+export const LEADER_KEY = 'leader';
+
 export interface Candidacy {
   readonly ttlMs: number;
   /** After how long the leader throws; null if it leads until it is told to stop. */
