@@ -6,7 +6,7 @@
  *
  * If a command gets no reply within the timeout, the connection is dropped, which rejects all commands in flight. A new
  * connection is the quickest way around one that is dead. But it takes about six round trips, so there are two cases in
- * which the connection is kept for up to four timeouts (see `Deadlines`):
+ * which the connection is kept until it has been silent for four timeouts (see `Deadlines`):
  *
  * - The master is being prepared. Starting again would only repeat the steps that have already succeeded.
  * - The link is losing packets. The reply is probably on its way, and a new connection would lose packets too.
@@ -417,8 +417,13 @@ export class Connection {
   #onReady(): void {
     this.#deadlines.onReply();
     // If SELECT fails, ioredis emits 'error' and becomes ready anyway. The locks would then go into database 0.
-    if (this.#failure === null || this.isSelectDenied) this.owner.onConnected();
-    else this.drop(this.#failure);
+    if (this.#failure !== null && !this.isSelectDenied) return this.drop(this.#failure);
+    // The owner starts the handshake with about twenty commands. As separate packets, one of them would almost certainly
+    // be lost on a lossy link.
+    const { stream } = this.#redis;
+    stream.cork();
+    this.owner.onConnected();
+    stream.uncork();
   }
 
   #onError(error: Error): void {

@@ -14,8 +14,14 @@
 import { Timer, afterPendingIo } from '../../time/Timer';
 import type { RoundTrips } from './RoundTrips';
 
-/** An overdue command ends the connection after this many timeouts. By default, TCP retransmits three times by then. */
-const PATIENCE_FACTOR = 4;
+/**
+ * With an overdue command, the connection ends after this many timeouts without a reply. By default, TCP has
+ * retransmitted three times by then, and a new connection is usually quicker than waiting for the fourth time.
+ */
+const MAX_SILENCE_FACTOR = 4;
+
+/** Replies that keep arriving extend the wait for a vote only up to this many timeouts, so that no backlog builds up. */
+const MAX_BACKLOG_FACTOR = 8;
 
 /**
  * A connection counts as idle if nothing was sent for this long. One that was used more recently is unlikely to be
@@ -177,13 +183,14 @@ export class Deadlines {
   }
 
   /**
-   * When the oldest command has been in flight for too long. If its caller can wait, the time counts from the latest
-   * reply, so that an upload of scripts over a slow link is not cut off while it makes progress.
+   * When the oldest command has been in flight for too long. The time counts from the latest reply, so that neither an
+   * upload over a slow link nor the recovery from lost packets is cut off while it makes progress.
    */
   get #patienceEndsAtMs(): number {
-    const progressMs = this.#giveUps[this.#oldest] === null ? this.lastReplyMs : null;
-    const sinceMs = Math.max(this.#startedMs[this.#oldest] ?? Infinity, progressMs ?? -Infinity);
-    return sinceMs + PATIENCE_FACTOR * this.timeoutMs;
+    const startedMs = this.#startedMs[this.#oldest] ?? Infinity;
+    const silenceEndMs = Math.max(startedMs, this.lastReplyMs ?? -Infinity) + MAX_SILENCE_FACTOR * this.timeoutMs;
+    if (this.#giveUps[this.#oldest] === null) return silenceEndMs;
+    return Math.min(silenceEndMs, startedMs + MAX_BACKLOG_FACTOR * this.timeoutMs);
   }
 
   /** How long before a command's timeout its probe starts. */

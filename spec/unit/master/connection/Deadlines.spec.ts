@@ -282,12 +282,15 @@ describe('Deadlines', () => {
       ['an upload', null, 0],
       ['votes', () => {}, 1],
     ] as const) {
-      it(`${expected === 0 ? 'keep' : 'end'} a connection that slowly works through ${commands}`, async () => {
+      it(`${expected === 0 ? 'keep' : 'end after eight timeouts'} a connection that slowly works through ${commands}`, async () => {
         for (let sent = 0; sent < 3; sent++) deadlines.onSent(null, giveUp);
-        await advance(300);
-        deadlines.onReply();
-        await advance(300);
+        for (let replies = 0; replies < 2; replies++) {
+          await advance(300);
+          deadlines.onReply();
+        }
+        expect(drops).to.equal(0);
 
+        await advance(300);
         expect(drops).to.equal(expected);
       });
     }
