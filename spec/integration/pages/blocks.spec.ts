@@ -73,6 +73,15 @@ function documentedOutput({ text }: Block): readonly string[] {
   return [...text.matchAll(/console\.log\(.*\);? \/\/ (.*)$/gm)].map(([, output = '']) => output);
 }
 
+/** What a block may print on stderr. Most examples must print nothing there. */
+function allowedErrors({ text }: Block): RegExp {
+  // These examples connect to a dead server, or lose their lock on purpose.
+  if (/\b(dead|maxHold)\b/.test(text)) return /^\(.*RedisLockWarning: .*\n.*\n$/;
+  // The Sentinel groups of this spec have no replicas, so they cannot have the setting that the library advises.
+  if (text.includes('master_name')) return /^(?:\(.*(?:set min-replicas-to-write|--trace-warnings).*\n)*$/;
+  return /^$/;
+}
+
 describe('The code in the documentation', function () {
   this.timeout(300_000);
   let masters: readonly Master[] = [];
@@ -138,8 +147,7 @@ describe('The code in the documentation', function () {
       expect(documentedOutput(block)).not.to.be.empty;
       const { output, errors } = await programs.run(block);
       expect(output).to.deep.equal(documentedOutput(block));
-      // Only the examples that connect to a dead server or lose their lock through `maxHold` may print a warning.
-      expect(errors).to.match(/\b(dead|maxHold)\b/.test(block.text) ? /^\(.*RedisLockWarning: .*\n.*\n$/ : /^$/);
+      expect(errors).to.match(allowedErrors(block));
       const left = await Promise.all(masters.map((master) => master.command('KEYS', '*')));
       // An example must release its locks. Only `keepFor` and the run marker of `oncePer` leave a key behind.
       const isKept = /keepFor|oncePer/.test(block.text);

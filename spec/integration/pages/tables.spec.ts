@@ -59,7 +59,9 @@ describe('The contributing guide', () => {
 
     const listed = COMMANDS.flatMap((row) => codeIn(row['command'] ?? ''));
     expect(listed).to.have.members(commands.map((name) => (name === 'test' ? 'npm test' : `npm run ${name}`)));
-    expect(named.filter((name) => !['ci', 'install', 'ls', 'pack', ...commands].includes(name))).to.deep.equal([]);
+    expect(
+      named.filter((name) => !['ci', 'install', 'ls', 'pack', 'version', ...commands].includes(name)),
+    ).to.deep.equal([]);
   });
 
   it('lists every folder of the library, and only folders that exist', () => {
