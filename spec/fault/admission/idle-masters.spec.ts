@@ -124,6 +124,9 @@ describe('Masters that only short jobs use', function () {
       await until(() => lock.getStatus().masters[2]?.lastError?.includes('retried') === true, 'the copy has failed');
       await lock.close(null);
       await restarted().command('DEL', MARKER);
+      // The next job would wait for the claim to be abandoned, and its other masters would have time to become ready.
+      const [membershipId = ''] = await membershipIdsOf(restarted());
+      await restarted().command('HDEL', GUARD_KEY, `claim${membershipField(membershipId)}`);
       await letTimePass(servers, elapsedMs);
     };
     const countScans = async (server: RedisServer): Promise<number> =>

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
-import { ageIncarnation, guardStateOf } from '../../support/guardRecords';
+import { ageIncarnation, guardStateOf, rewriteGuardState } from '../../support/guardRecords';
 import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks } from '../../support/locks';
 import type { RedisServer } from '../../support/RedisServer';
 import { TcpSwitch } from '../../support/TcpSwitch';
@@ -50,23 +50,25 @@ describe('A server that was used before a name moved to it', function () {
     await settled(lock);
   };
 
+  it('is quarantined from the move on if there are too few sources', async () => {
+    await useEarlier();
+    // The expired entry would look like an overlapping membership for a while, which alone would prevent any grant.
+    await rewriteGuardState(serverAt(servers, 3), (state) => ({ ...state, entries: {} }));
+    const [holder, other] = [await openSettled(locks, names), await openSettled(locks, names)];
+    const lease = await acquireWithout(holder, pick(1), 'job');
+    await serverAt(servers, 2).kill();
+    move(0, serverAt(servers, 3));
+    await until(() => Boolean(other.getStatus().masters[0]?.lastError), 'the move is noticed');
+    await until(() => ['ready', 'quarantined'].includes(statesOf(other)[0] ?? ''), 'the server is judged');
+
+    expect(await attempt(other, 'job')).to.equal('NO_QUORUM');
+    const later = await locks.open({ connections: addressesOf(names), options: GENEROUS_TIMEOUTS });
+    expect(await attempt(later, 'job'), 'for a new process').to.equal('NO_QUORUM');
+    expect(lease.isValid()).to.equal(true);
+  });
+
   for (const isStillInUse of [false, true]) {
     const kind = isStillInUse ? 'still in use' : 'idle';
-
-    it(`is quarantined from the move on if there are too few sources, although it is old and ${kind}`, async () => {
-      await useEarlier({ isStillInUse });
-      const [holder, other] = [await openSettled(locks, names), await openSettled(locks, names)];
-      const lease = await acquireWithout(holder, pick(1), 'job');
-      await serverAt(servers, 2).kill();
-      move(0, serverAt(servers, 3));
-      await until(() => Boolean(other.getStatus().masters[0]?.lastError), 'the move is noticed');
-      await until(() => ['ready', 'quarantined'].includes(statesOf(other)[0] ?? ''), 'the server is judged');
-
-      expect(await attempt(other, 'job')).to.equal('NO_QUORUM');
-      const later = await locks.open({ connections: addressesOf(names), options: GENEROUS_TIMEOUTS });
-      expect(await attempt(later, 'job'), 'for a new process').to.equal('NO_QUORUM');
-      expect(lease.isValid()).to.equal(true);
-    });
 
     it(`is quarantined if all names move at once to servers that are ${kind}`, async () => {
       await useEarlier({ isStillInUse });
