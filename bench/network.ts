@@ -101,13 +101,18 @@ async function countFirstLock(network: DelayedNetwork): Promise<void> {
       traffic[name].push(await network.takeTraffic());
     }
   }
-  const figuresOf = (field: keyof Traffic): readonly Pick<Figures, 'value' | 'ratio'>[] => {
-    const valueOf = (side: Side): number => median(traffic[side].map((sent) => sent[field]));
+  const figuresOf = (
+    field: keyof Traffic,
+    pick: (...values: number[]) => number,
+  ): readonly Pick<Figures, 'value' | 'ratio'>[] => {
+    const valueOf = (side: Side): number => pick(...traffic[side].map((sent) => sent[field]));
     return SIDES.map(({ name }) => ({ value: valueOf(name), ratio: valueOf(name) / valueOf(BASELINE) }));
   };
-  console.log('  the first lock of a process, on masters that have the scripts');
-  print('round trips after the TCP handshake', figuresOf('roundTrips'));
-  print('bytes sent to one master', figuresOf('bytes'));
+  // With several masters, this library first writes a heartbeat if one is due.
+  console.log(`  the first lock of ${COUNTING_ROUNDS} processes, on masters that have the scripts`);
+  print('fewest round trips after the TCP handshake', figuresOf('roundTrips', Math.min));
+  print('most round trips', figuresOf('roundTrips', Math.max));
+  print('most bytes sent to one master', figuresOf('bytes', Math.max));
 }
 
 async function firstLockMs(side: Side, masters: readonly Endpoint[]): Promise<number> {
