@@ -37,7 +37,7 @@ describe('Masters that only short jobs use', function () {
     await lock.close(null);
     // A master whose vote came late may lack the marker, which is not what these specs are about.
     const values = await Promise.all(servers.map((server) => server.command('GET', MARKER)));
-    const value = String(values.find((candidate) => candidate !== null));
+    const value = values.find((candidate) => typeof candidate === 'string') ?? expect.fail('there is no marker');
     for (const server of servers) await server.command('SET', MARKER, value, 'PX', 12 * HOUR_MS);
     await letTimePass(servers, HOUR_MS);
   };
