@@ -7,7 +7,8 @@ const SEEDS = 50;
 describe('The library in a simulation with standalone masters', function () {
   this.timeout(SIMULATION_TIMEOUT_MS);
 
-  itSurvivesMix('one application', SEEDS);
+  // Only half of the default mix is about mutexes. The rest has the recipes, used servers, idle masters and rolling cuts.
+  itSurvivesMix('one application', 2 * SEEDS);
   itSurvivesMix('stalls', SEEDS);
   itSurvivesMix('moved names', SEEDS);
 });
