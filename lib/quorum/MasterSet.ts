@@ -153,6 +153,15 @@ export class MasterSet implements MasterOwner, VotingSet {
     if (!wasDecidedInTime || fatalError !== null) throw openError(context, this, masters, fatalError);
   }
 
+  /**
+   * Waits for the masters whose first connection is still making progress, for up to `limitMs` or `connect_timeout`.
+   * {@link open} does not wait that long for a distant master once it has a quorum.
+   */
+  waitForFirstConnections(limitMs: number): Promise<void> {
+    const areAllDecided = (): boolean => this.masters.every(({ state }) => state.kind !== 'connecting');
+    return this.#stateWaiter.untilBestEffort(areAllDecided, Math.min(limitMs, this.options.connectTimeoutMs));
+  }
+
   /** Deletes the orphaned locks on all reachable masters, since nothing can do so later, and closes the connections. */
   async close(): Promise<void> {
     const { nodeTimeoutMs } = this.options;
