@@ -31,6 +31,9 @@ import { FlightGroup, type Outcome, type Promotion } from './FlightGroup';
 /** Twice the default TTL, so that a caller outlasts the lock of a host that has died. */
 const DEFAULT_TIMEOUT_MS = 60_000;
 
+/** How often a computation without a lock checks whether the outage is over, so that a follower can take over. */
+const OUTAGE_POLL_MS = 100;
+
 /** The cache may be on the same Redis server, so the lock cannot have the name of the cached value. */
 const LOCK_SUFFIX = '/flight';
 
@@ -212,10 +215,16 @@ export class FlightCall<T> {
     }
 
     let share = (outcome: Outcome): void => group.finish(outcome);
-    const freeGroup = (): void => void (share = onLockEnded(group, lease));
-    if (lease.signal.aborted) freeGroup();
-    const stopListening = onAbort(lease.signal, freeGroup);
     const computed = new AbortController();
+    const freeGroup = async (): Promise<void> => {
+      // An error may only report the lost lock, so the followers do not get it.
+      share = (outcome) => (outcome.kind === 'value' ? group.finish(outcome) : group.promoteNext());
+      while (isOnlyHope(session, lease)) await sleep(OUTAGE_POLL_MS, computed.signal);
+      if (!computed.signal.aborted) share = onLockEnded(group, lease);
+    };
+    const onLeaseAborted = (): void => void freeGroup().catch(() => {});
+    if (lease.signal.aborted) onLeaseAborted();
+    const stopListening = onAbort(lease.signal, onLeaseAborted);
     void verifyForFollowers(session, group, lease, computed.signal).catch(() => {});
     const outcome = await this.#runCallback(lease);
     computed.abort();
@@ -259,6 +268,14 @@ export class FlightCall<T> {
       .withDetails('key', this.#lockKey)
       .withDetails('waitedMs', Math.round(this.request.stopwatch.elapsedMs()));
   }
+}
+
+/**
+ * Whether the followers should keep waiting for a computation whose lock has expired in an outage. None of them could take
+ * over without a quorum, so they would fail although the value may be about to arrive. `maxHold` still limits that wait.
+ */
+function isOnlyHope(session: Session, lease: Lease): boolean {
+  return session.masterSet.outage.isActive && !session.isClosed && lease.remainingMaxHoldMs() > 0;
 }
 
 /**

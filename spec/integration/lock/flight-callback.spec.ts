@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { ConnectionException, InvalidStateException } from 'pip-services4-commons-node';
 import { singleFlight, type RedisLock, type SingleFlight, type SingleFlightOptions } from '../../../lib';
+import type { CancelSignal } from '../../../lib/contract/CancelSignal';
 import { gate } from '../../support/gate';
 import { addressesOf, GENEROUS_TIMEOUTS, LONG, thrownBy, useLocks, useMasters, useProxies } from '../../support/locks';
 import { until } from '../../support/until';
@@ -217,6 +218,34 @@ describe('A flight', () => {
     const cut = (): void => proxies.forEach((proxy) => (proxy.refuse(), proxy.cut()));
     const create = (options: object = {}): RedisLock =>
       locks.create({ connections: addressesOf(proxies), options: { connect_timeout: 300, ...options } });
+
+    for (const fails of [false, true]) {
+      const title = fails ? 'lets a waiting caller take over later if it throws' : 'shares its value';
+      it(`that outlasts the lock of a computation ${title}`, async () => {
+        const lock = create({ ...GENEROUS_TIMEOUTS });
+        const flight = singleFlight(lock, { ttl: 1_500, timeout: fails ? LONG : null });
+        const [computing, lost, finished] = [gate(), gate(), gate()];
+        const compute = async (signal: CancelSignal): Promise<string> => {
+          signal.addEventListener('abort', () => lost.open());
+          computing.open();
+          await finished.passed;
+          if (fails) signal.throwIfAborted();
+          return 'first';
+        };
+        const first = codeOf(flight('key', { get: () => null, compute }));
+        await computing.passed;
+        const others = Promise.all([1, 2].map(() => codeOf(load(flight, 'key', () => 'second'))));
+        cut();
+        await lost.passed;
+        // A caller that tried to take over would fail as soon as this call does.
+        await thrownBy(lock.mutex('other').acquire(), ConnectionException, 'NO_QUORUM');
+        finished.open();
+        expect(await first).to.equal(fails ? 'LOCK_LOST' : 'first');
+        await Promise.all(proxies.map((proxy) => proxy.accept()));
+
+        expect(await others).to.deep.equal(new Array(2).fill(fails ? 'second' : 'first'));
+      });
+    }
 
     for (const isOpen of [true, false]) {
       const prepare = async (options: object = {}): Promise<RedisLock> => {
