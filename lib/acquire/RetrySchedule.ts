@@ -10,7 +10,8 @@
  *
  * The *retry window* is `retries` × `retry_timeout`. A call does not run out of retries before that window has passed, and
  * a call without a timeout also waits in the local queue for one window, since it makes no attempts there that could be counted.
- * For the same reason, a call with a timeout waits there until the timeout, whatever `retries` is.
+ * It waits somewhat longer while a call ahead of it is sending attempts (see `localQueueDeadlineMs`).
+ * A call with a timeout waits in the local queue until the timeout, whatever `retries` is.
  *
  * All points in time are in ms on the monotonic clock.
  */

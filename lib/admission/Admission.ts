@@ -24,7 +24,9 @@
  * - **Crash vector**: the latest known incarnation of each master, identified by its **ballot**. A server whose
  *   incarnation has been overtaken is **superseded**, and its votes do not count (`crashVector.ts`).
  * - **Tenure**: the time since an incarnation got its ballot in our membership. A quarantine counts from then, because a
- *   server that others have used for days can take over a master's name. It **has served** once it has been admitted.
+ *   server that others have used for days can take over a master's name.
+ * - An incarnation **has served** a membership once it has been admitted for it, even if that entry has expired since.
+ * - **Run marker**: a lock that records that a job has run. Unlike other locks, it can outlive the guard.
  * - **Admission proof**: a membership id, an incarnation and a digest of the master's crash vector. Each request for a
  *   vote carries one, and the script compares it with the guard record. So a master that was flushed a moment ago casts
  *   no vote. It also refuses if its crash vector has changed. The client then reads the vector, learns which servers
@@ -51,8 +53,8 @@
  * new incarnation, in which it is not admitted (`incarnation.ts`). `Recovery` then admits it in one of three ways
  * (`admissionRules.ts`, `recoveryPlan.ts`):
  *
- * 1. By **bootstrap**, at once, if the membership is not active: it is new, or has expired. The masters that are
- *    admitted this way are its **founders**.
+ * 1. By **bootstrap**, at once, if the membership is not active, because it is new or has expired, and a blocking set of
+ *    masters is known to lack no live lock. The masters that are admitted this way are its **founders**.
  * 2. By **copy**, if a blocking set of admitted masters can note its ballot and supply their locks (`LockCopier`).
  * 3. By **quarantine** otherwise: it waits until every lock that it lost has expired (`QuarantinePolicy`).
  *
@@ -151,8 +153,8 @@ export class Admission {
       } else {
         // Our entry may be about to expire, and other memberships must see it for as long as our locks last, so a
         // heartbeat comes before the first vote. Only a lost compare-and-set makes us try again. Any error is ignored:
-        // - A master that rejects writes grants no new locks either, but is still useful. It can be a source for a
-        //   copy, and if it is merely out of memory, it still extends and releases locks.
+        // - A master that rejects writes grants no new locks either, but is still useful. If it is merely out of
+        //   memory, it still extends and releases locks.
         // - `Master` handles a lost connection. After any other error, the timer sends the next heartbeat.
         // - A record in a newer format causes no error here. It fails the compare-and-set, and then `refresh` throws.
         const isAnnounced = await this.#store.writeHeartbeat(reading, entryId).catch(() => true);

@@ -4,7 +4,8 @@
  * All processes notice a restart at about the same time. So that they do not all scan the sources, one of them takes
  * the copy claim in the target's guard record, and renews it with every page that it writes.
  *
- * The claim only saves work. Several processes can safely copy at once, because a copy only ever adds lock tokens
+ * The claim saves work, and keeps other processes from admitting the target halfway through a copy. Mutual exclusion does
+ * not depend on it. Several processes can safely copy at once, because a copy only ever adds lock tokens
  * (`protocol/lua/mergeLocks.lua`). A token too many can make the target refuse a key, but never grant one:
  *
  * - If the sources have different tokens for a key, we cannot tell which one has a quorum. The target stores them all,

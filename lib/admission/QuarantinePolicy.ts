@@ -36,7 +36,7 @@ export class QuarantinePolicy {
   }
 
   /**
-   * The length of a quarantine, counted from the start of the master's incarnation.
+   * The length of a quarantine, counted from the start of the master's tenure.
    *
    * @param membership our membership, with the guard that is stored on the masters
    * @param readings the last readings of all connected masters

@@ -240,7 +240,8 @@ export class Recovery {
     const guardState = this.#withKnownDataLoss(survey);
     if (!(await store.writeHeartbeat({ ...candidate, guardState }, store.membership.id))) return;
     // A quarantine needs the note too. It keeps clients from counting a previous server that is still running. A
-    // quarantine ends even if the note has reached too few peers, which docs/guarantees.md lists as a limit.
+    // quarantine ends even if the note has reached too few peers, which docs/internals/protocol.md lists under
+    // "Limits when a server is replaced".
     const noted = await store.note(candidate, peers);
 
     const mayBeNew = guardState.origin === 'pristine';

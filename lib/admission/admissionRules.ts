@@ -171,7 +171,8 @@ export function looksUnused(view: MasterView): boolean {
  * quarantine that began only then. So would a service on a laptop in the morning.
  *
  * A live lock has left a heartbeat on a majority. A master still has that heartbeat if it has been running for longer than
- * any lock lives, or if it has replayed its append-only file. If that is true of a majority, we would see the heartbeat.
+ * any lock lives, or if it has replayed its append-only file. We rely on such a file only if every heartbeat in it had
+ * expired (`isIdleRestart`). If one of the two is true of a majority, we would see the heartbeat of any live lock.
  * Neither is proof on its own, because a server can be restored from a backup. So every member must have been read, and
  * the membership must be active on none.
  *

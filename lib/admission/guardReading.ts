@@ -109,8 +109,8 @@ export function toMasterView(reading: GuardReading, context: ViewContext): Maste
  * A master that has a ballot and no longer waits for its admission has been admitted. It gets a ballot under the
  * prefix-scoped id only together with the locks of that prefix.
  *
- * Earlier releases do not store that a master is waiting. So an entry that is not admitted counts against the master until
- * it has expired, or until the locks that the master may have lost have.
+ * Earlier releases do not store that a master is waiting. So a master whose entry is not admitted counts as waiting until
+ * that entry expires, or until its incarnation is older than the guard.
  */
 function hasServed(state: GuardState, { id, prefixScopedId }: Membership, hasOutlivedGuard: boolean): boolean {
   const hasServedPrefix = prefixScopedId !== id && hasBallot(state, prefixScopedId);

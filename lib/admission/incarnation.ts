@@ -100,7 +100,7 @@ function revokeEntry(entry: MembershipEntry): MembershipEntry {
 
 /**
  * Whether the server may have replaced another one, which could still be running. Our own membership is protected from
- * that one by the crash vector. This only concerns `options.durable`, and the locks of other memberships.
+ * that one by the crash vector. This only concerns `options.durable`, idle restarts, and the locks of other memberships.
  */
 function mayBePromoted(previous: GuardState, server: ServerInfo): boolean {
   const reportsNewPromotion = server.promotedFrom !== '' && server.promotedFrom !== previous.promotedFrom;

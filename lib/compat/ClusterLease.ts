@@ -96,7 +96,8 @@ export class ClusterLease implements Renewable {
 
   /**
    * Releases both parts. The plain keys go first, so that the waiter who gets the quorum lock finds them free. If they
-   * are unreachable, they block only hosts that run `redlock`, and only until they expire.
+   * are unreachable, the quorum lock is released after their timeout. Once their node is back, what is left of them blocks
+   * only hosts that run `redlock`, and only until it expires.
    */
   async release(): Promise<Pick<ReleaseOutcome, 'kind'>> {
     this.#isReleased = true;

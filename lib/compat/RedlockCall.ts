@@ -270,7 +270,7 @@ export class RedlockCall {
     throw failure.reason;
   }
 
-  /** Repeats an operation while the servers that it needs are unavailable, for `retryCount` × `retryDelay` at most. */
+  /** Repeats an operation for `retryCount` × `retryDelay` while its servers are unavailable. A stall can extend that time. */
   async #retryWhileUnavailable<T>(operation: () => Promise<T>): Promise<T> {
     const { retries, retryTimeoutMs } = this.#schedule;
     const deadlineMs = performance.now() + (retries === -1 ? Infinity : retries * retryTimeoutMs);
