@@ -27,7 +27,7 @@ import { permissionChecks } from '../protocol/permissions';
 import { SCRIPTS } from '../protocol/scripts';
 import { ConditionWaiter } from '../time/ConditionWaiter';
 import { runDetached } from '../time/detached';
-import { systemClock, systemMicros } from '../time/Stopwatch';
+import { Stopwatch, systemClock, systemMicros } from '../time/Stopwatch';
 import { FencingTokens } from './FencingTokens';
 import { DataLossTracker } from './health/DataLossTracker';
 import { warnAboutServer } from './health/serverWarnings';
@@ -40,6 +40,9 @@ import { type JointQuorumCheck, Rounds } from './Rounds';
 import { ServerIdentities } from './ServerIdentities';
 import { StallGuard } from './StallGuard';
 import type { MasterVote } from './Votes';
+
+/** For how long after `open` a process waits for masters that are still starting. It is enough for a usual copy. */
+const STARTUP_WINDOW_MS = 2_000;
 
 /** How far `open` has come while it has no quorum. */
 export interface OpenProgress {
@@ -73,6 +76,8 @@ export class MasterSet implements MasterOwner, VotingSet {
   readonly #stateReporter: StateReporter;
   readonly #identities = new ServerIdentities();
   readonly #stateWaiter = new ConditionWaiter();
+  /** Null until `open` has succeeded. */
+  #sinceOpened: Stopwatch | null = null;
   readonly #warnedCauses = new Set<string>();
 
   /**
@@ -151,21 +156,26 @@ export class MasterSet implements MasterOwner, VotingSet {
     }
     const fatalError = findFatalError(masters, quorum);
     if (!wasDecidedInTime || fatalError !== null) throw openError(context, this, masters, fatalError);
+    this.#sinceOpened = new Stopwatch(systemClock);
   }
 
   /**
-   * Waits for the masters whose first connection is still making progress, for up to `limitMs` or `connect_timeout`.
-   * {@link open} does not wait that long for a distant master once it has a quorum.
+   * In a process that has only just opened the lock, waits for the masters that it is still connecting to or restoring.
+   * {@link open} does not wait for them once it has a quorum. If all processes are short jobs, a distant or restarted master
+   * would therefore never get the run markers, and one more failure could lose them.
    */
-  waitForFirstConnections(limitMs: number): Promise<void> {
-    const areAllDecided = (): boolean => this.masters.every(({ state }) => state.kind !== 'connecting');
-    return this.#stateWaiter.untilBestEffort(areAllDecided, Math.min(limitMs, this.options.connectTimeoutMs));
+  async waitForStartingMasters(limitMs = Infinity): Promise<void> {
+    const remainingMs = STARTUP_WINDOW_MS - (this.#sinceOpened?.elapsedMs() ?? Infinity);
+    const haveAllStarted = (): boolean =>
+      !this.masters.some(({ state }) => state.kind === 'connecting' || state.kind === 'recovering');
+    await this.#stateWaiter.untilBestEffort(haveAllStarted, Math.min(limitMs, remainingMs));
   }
 
   /** Deletes the orphaned locks on all reachable masters, since nothing can do so later, and closes the connections. */
   async close(): Promise<void> {
     const { nodeTimeoutMs } = this.options;
     this.#rediscovery?.close();
+    await this.waitForStartingMasters();
     this.#admission?.close();
     // After a stall, a release may have stopped waiting for a distant but healthy master. Its orphans can be deleted
     // only once it has been rechecked.

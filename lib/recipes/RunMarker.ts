@@ -91,10 +91,9 @@ export class RunMarker {
    * @throws NO_QUORUM, also if the masters have replied too late for the answer to be trusted
    */
   async claim(lease: Lease): Promise<boolean> {
-    // Nothing renews a marker, so a master that is left out now never gets it. A cron job would always leave out a distant
-    // master, and one failure among the others could then lose the marker. Half of the time that is left is kept for the claim.
+    // Nothing renews a marker, so a master that is left out now never gets it. The wait must not make the job too late.
     const { masterSet } = await this.#marker.session({});
-    await masterSet.waitForFirstConnections(this.remainingWaitMs() / 2);
+    await masterSet.waitForStartingMasters(this.remainingWaitMs() / 2);
     this.#sinceRun = new Stopwatch(systemClock);
     // With `retry`, a marker that this host leaves behind in a crash must expire before the job's lock does. Otherwise the
     // next holder of that lock would conclude that the job is done.

@@ -8,7 +8,7 @@ import { admissionOf, guardStateOf, membershipIdsOf } from '../../support/guardR
 import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks } from '../../support/locks';
 import type { RedisServer } from '../../support/RedisServer';
 import { until } from '../../support/until';
-import { attempt, isReady, letTimePass, openSettled, serverAt, settled, statesOf, useServers } from './setup';
+import { attempt, isReady, letTimePass, openSettled, serverAt, settled, statesOf, useServerProxies, useServers } from './setup';
 
 const HOUR_MS = 3_600_000;
 const MARKER = 'app:daily redlock:once';
@@ -60,6 +60,23 @@ describe('Masters that only short jobs use', function () {
       });
     });
   }
+
+  describe('whose jobs end as soon as they have a quorum', () => {
+    const servers = useServers(3);
+    const proxies = useServerProxies(servers);
+
+    it('still copy the run marker to a master that has restarted empty', async () => {
+      const config = { connections: addressesOf(proxies) };
+      await leaveMarker(servers, config);
+      await serverAt(servers, 0).restartEmpty();
+      proxies[0]?.delay(10);
+      const lock = await locks.open({ ...config, options: OPTIONS });
+      await lock.close(null);
+
+      expect(await existsOnAll(servers, MARKER)).to.equal(true);
+      expect(await admissionOf(serverAt(servers, 0))).to.equal('admitted');
+    });
+  });
 
   describe('with an ACL user for one key prefix', () => {
     const keys = ['~app:*', '~redlock:guard', '~redlock:waiting:*'];

@@ -43,8 +43,8 @@ describe('The run marker of a job', () => {
   it('reaches a distant master that a new process is still connecting to', async () => {
     await (await locks.open(config(proxies))).close();
     // Each reply arrives well within `node_timeout`, but the handshake as a whole takes longer than that.
-    proxies[2]?.delay(350);
-    const options = { node_timeout: 1_800, connect_timeout: LONG };
+    proxies[2]?.delay(300);
+    const options = { node_timeout: 1_500, connect_timeout: LONG };
     const lock = locks.create({ connections: addressesOf(proxies), options });
     expect(await oncePer(lock.mutex('job'), HOUR_MS, () => 42)).to.equal(42);
     await lock.close();
