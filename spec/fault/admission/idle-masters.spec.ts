@@ -8,7 +8,17 @@ import { admissionOf, guardStateOf, membershipIdsOf } from '../../support/guardR
 import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks } from '../../support/locks';
 import type { RedisServer } from '../../support/RedisServer';
 import { until } from '../../support/until';
-import { attempt, isReady, letTimePass, openSettled, serverAt, settled, statesOf, useServerProxies, useServers } from './setup';
+import {
+  attempt,
+  isReady,
+  letTimePass,
+  openSettled,
+  serverAt,
+  settled,
+  statesOf,
+  useServerProxies,
+  useServers,
+} from './setup';
 
 const HOUR_MS = 3_600_000;
 const MARKER = 'app:daily redlock:once';
