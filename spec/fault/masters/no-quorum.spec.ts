@@ -47,6 +47,9 @@ describe('An attempt that ends with NO_QUORUM', () => {
     const lock = await locks.open({ connections: addressesOf(masters), options: OPTIONS });
     await Promise.all(masters.map((master) => master.pause()));
     await thrownBy(lock.tryAcquireLock('123', 'key', LONG), ConnectionException, 'NO_QUORUM');
+    // On a busy machine, late replies make a link look lossy, and its connection is then kept for longer.
+    const areGivenUp = (): boolean => lock.getStatus().masters.every(({ state }) => state === 'unavailable');
+    await until(areGivenUp, 'the connections are dropped');
     const time = useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'], shouldClearNativeTimers: true });
     try {
       const isLate = realSleep(LONG / 6, 'late', { ref: false });

@@ -29,7 +29,11 @@ describe('The output of the redlock command', function () {
 
   it('escapes control characters in the error reply of a server', async () => {
     const impostor = createServer((socket) => {
-      socket.on('error', () => {}).on('data', () => socket.write('-ERR \x1b[2J closed\r\n'));
+      const replyToEach = (commands: Buffer): void => {
+        const count = String(commands).match(/^\*\d+\r$/gm)?.length ?? 0;
+        socket.write('-ERR \x1b[2J closed\r\n'.repeat(count));
+      };
+      socket.on('error', () => {}).on('data', replyToEach);
     }).listen(0, '127.0.0.1');
     await once(impostor, 'listening');
     try {
