@@ -12,7 +12,7 @@ const MASTERS = 'redis://127.0.0.1:6381,redis://127.0.0.1:6382,redis://127.0.0.1
 
 /** The host name of the leader, or null if nobody leads. */
 async function findLeader(lock: RedisLock): Promise<string | null> {
-  const { isHeld, holders } = await lock.inspect(null, 'billing');
+  const { isHeld, holders } = await lock.inspect('billing');
   // A candidate may have the key on a minority of the masters. The holder with the most masters comes first.
   return isHeld ? (holders[0]?.owner ?? null) : null;
 }
