@@ -72,7 +72,7 @@ export const RECIPE_FAULTS: readonly DeliberateFault[] = [
       return replace(RedisLock.prototype, 'readWriteLock', function (this: RedisLock, ...args) {
         const { read } = readWriteLock.apply(this, args);
         return { read, write: read };
-      } as typeof readWriteLock);
+      });
     },
   },
   {
