@@ -93,7 +93,7 @@ export class OrphanCleaner {
   /**
    * Tries to delete as many orphans as there are at the start, so that a pass ends even if more keep arriving.
    *
-   * @param isUrgent whether to give up after one timeout, even if the connection is kept for longer
+   * @param isUrgent whether to give up after one timeout, even if the connection waits longer for a reply
    * @throws MasterError if a deletion has failed
    */
   async #runPass(isUrgent: boolean): Promise<void> {

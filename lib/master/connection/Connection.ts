@@ -87,7 +87,7 @@ export interface RunOptions {
    * replaced if it is outdated.
    */
   readonly proof: string | null;
-  /** Whether the caller gives up after one timeout, even if the connection is kept for longer. */
+  /** Whether the caller gives up after one timeout, even if the connection waits longer for a reply. */
   readonly isUrgent: boolean;
   /**
    * Called before the script is sent again, with whether an earlier try may have run. A release may have overtaken an
