@@ -217,10 +217,16 @@ export class FlightCall<T> {
     let share = (outcome: Outcome): void => group.finish(outcome);
     const computed = new AbortController();
     const freeGroup = async (): Promise<void> => {
-      // An error may only report the lost lock, so the followers do not get it.
-      share = (outcome) => (outcome.kind === 'value' ? group.finish(outcome) : group.promoteNext());
-      while (isOnlyHope(session, lease)) await sleep(OUTAGE_POLL_MS, computed.signal);
-      if (!computed.signal.aborted) share = onLockEnded(group, lease);
+      if (isLockError(lease.error, 'CLOSED')) {
+        // Nobody can take over after `close`, so the followers wait for this computation for as long as `maxHold` allows.
+        group.stopAdmitting();
+        await sleep(lease.remainingMaxHoldMs(), computed.signal);
+      } else {
+        // An error may only report the lost lock, so the followers do not get it.
+        share = (outcome) => (outcome.kind === 'value' ? group.finish(outcome) : group.promoteNext());
+        while (isOnlyHope(session, lease)) await sleep(OUTAGE_POLL_MS, computed.signal);
+      }
+      if (!computed.signal.aborted) share = onLockEnded(group);
     };
     const onLeaseAborted = (): void => void freeGroup().catch(() => {});
     if (lease.signal.aborted) onLeaseAborted();
@@ -283,12 +289,7 @@ function isOnlyHope(session: Session, lease: Lease): boolean {
  *
  * @returns what to do with the outcome of the computation, if it does return
  */
-function onLockEnded(group: FlightGroup, lease: Lease): (outcome: Outcome) => void {
-  if (isLockError(lease.error, 'CLOSED')) {
-    // Nobody can take over after `close`, so the computation remains the best hope of its followers.
-    group.stopAdmitting();
-    return (outcome) => group.finish(outcome);
-  }
+function onLockEnded(group: FlightGroup): (outcome: Outcome) => void {
   const reply = group.replyToPresentFollowers();
   group.promoteNext();
   // A late value still serves the callers that had been waiting for it. A late error may only report the lost lock.

@@ -180,6 +180,18 @@ describe('A flight', () => {
 
       expect(await waiting).to.deep.equal(new Array(5).fill('first'));
     });
+
+    it('keeps the callers waiting after close only until maxHold', async () => {
+      const lock = host();
+      const { first, waiting, end } = await startCallers(singleFlight(lock, { maxHold: 2_000 }), () => 'takeover');
+      const code = waiting.catch((error: { readonly code?: string }) => error.code);
+      await nextTurn();
+      await lock.close();
+
+      expect(await promptly(code, 'the callers have given up')).to.equal('CLOSED');
+      end();
+      expect(await first).to.equal('first');
+    });
   });
 
   for (const result of ['stores nothing', 'throws']) {
