@@ -88,6 +88,18 @@ export class FinalChecks {
       this.system.advanceUntil(() => this.#hasRecovered(), this.system.guardMs);
     // The first job may exit before it has recorded the start of a quarantine, so allow for one more.
     else this.#runJobs(JOB_INTERVAL_MS + this.system.guardMs + CLOCK_ERROR_MS);
+    this.#awaitRestoredEntries();
+  }
+
+  /**
+   * An entry that an admission has restored lasts for a whole expiry again, and new masters wait for it. See
+   * docs/internals/protocol.md, "One change at a time".
+   */
+  #awaitRestoredEntries(): void {
+    const sets = this.system.clients.map(({ masters }) => masters).filter((set) => set.mayAwaitRestoredEntry);
+    if (sets.length === 0) return;
+    this.system.advanceUntil(() => sets.every((set) => set.hasAdmittedQuorum), this.system.guardMs + CLOCK_ERROR_MS);
+    this.system.advance(ATTEMPT_MS);
   }
 
   /**

@@ -63,6 +63,8 @@ export class Availability {
 /** Whether a master would store a new lock under these keys. A key that is only reserved for a waiter counts as free. */
 export function canGrant({ masters }: Client, voter: Voter, keys: readonly string[]): boolean {
   if (!voter.server.canStore) return false;
+  // A cluster node redirects requests for missing keys while it migrates their slot, and the library does not follow.
+  if (voter.server.node?.rejectionFor(keys.map((key) => voter.tag + key))?.startsWith('ASK') === true) return false;
   const isFree = keys.every((key) => tokensAt(voter, key).every((token) => token.startsWith(RESERVED_PREFIX)));
   return isFree && masters.isAdmitted(voter) && !masters.isSuperseded(voter);
 }

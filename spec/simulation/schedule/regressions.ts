@@ -287,7 +287,54 @@ export const REGRESSIONS: Readonly<Record<string, Schedule>> = {
       { afterMs: 4000, kind: 'reset', client: 0, master: 4 },
     ],
   },
+  'after close, a caller waited for a computation beyond its maxHold': {
+    seed: 1478135911,
+    masters: 3,
+    clients: 1,
+    latencyMs: 0.2,
+    steps: [
+      { afterMs: 130, kind: 'flight', client: 0, ...hangingFlight() },
+      { afterMs: 0, kind: 'flight', client: 0, ...hangingFlight() },
+      { afterMs: 30, kind: 'close', client: 0, ms: 5 },
+    ],
+  },
+  'the checker expected a slot to grant a lock while it was being migrated': {
+    seed: 1526899763,
+    masters: 3,
+    clients: 3,
+    latencyMs: 25,
+    cluster: { nodeTimeoutMs: 2000, needsAllSlots: false, votes: [0, 1, 2], hasSpareNode: false },
+    steps: [
+      { afterMs: 1500, kind: 'campaign', client: 0, ttlMs: 3000, failsAfterMs: 1500 },
+      { afterMs: 0, kind: 'campaign', client: 1, ttlMs: 3000, failsAfterMs: null },
+      { afterMs: 1500, kind: 'move-slot', master: 3, nth: 0, ms: 9000 },
+      { afterMs: 120, kind: 'fail-over', master: 4, ms: 200 },
+    ],
+  },
+  'the checker allowed only one expiry of a membership after several changes in a row': {
+    seed: 737864789,
+    masters: 3,
+    clients: 2,
+    latencyMs: 1,
+    steps: [
+      { afterMs: 0, kind: 'campaign', client: 0, ttlMs: 3000, failsAfterMs: null },
+      { afterMs: 5, kind: 'campaign', client: 1, ttlMs: 3000, failsAfterMs: null },
+      { afterMs: 46, kind: 'add-master', master: 2, intervalMs: 0 },
+      { afterMs: 1620, kind: 'replace-master', master: 4, intervalMs: 300 },
+      { afterMs: 10, kind: 'replace-master', master: 1, intervalMs: 0 },
+      { afterMs: 120, kind: 'once-per', client: 0, ...retriedJob() },
+      { afterMs: 5, kind: 'once-per', client: 1, ...retriedJob() },
+    ],
+  },
 };
+
+function hangingFlight() {
+  return { key: 'x', timeoutMs: 12_000, outcome: 'value', ttlMs: 3000, maxHoldMs: 1500, workMs: 10_000 } as const;
+}
+
+function retriedJob() {
+  return { periodMs: 4000, isRetried: true, ttlMs: 9000, workMs: 50, isFailing: false };
+}
 
 function wanted(lockKind: 'reader' | 'exclusive') {
   return { keys: ['a'], ttlMs: 400, timeoutMs: 25_000, lockKind };

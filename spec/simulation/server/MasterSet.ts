@@ -1,5 +1,5 @@
 import { kindOf } from '../../../lib/protocol/lockKinds';
-import { isPristine, isAdmitted, isSuperseded } from './guardState';
+import { hasLapsedEntry, isPristine, isAdmitted, isSuperseded } from './guardState';
 import { secretOf } from './secretOf';
 import type { Voter } from './Voter';
 
@@ -62,6 +62,11 @@ export class MasterSet {
   /** Whether a quorum is admitted. Without one, nobody can acquire a lock. */
   get hasAdmittedQuorum(): boolean {
     return this.voters.filter((voter) => this.isAdmitted(voter)).length >= this.quorum;
+  }
+
+  /** Whether no quorum is admitted, and a master was given the entry of another membership when it was admitted. */
+  get mayAwaitRestoredEntry(): boolean {
+    return !this.hasAdmittedQuorum && this.voters.some((voter) => this.isAdmitted(voter) && hasLapsedEntry(voter));
   }
 
   /**

@@ -28,6 +28,11 @@ export function isAdmitted(voter: Voter, name: string): boolean {
   return name.split(' ').some((id) => guardState.entries[id]?.status === 'admitted');
 }
 
+/** Whether a master has an entry for a membership that has not admitted its current incarnation. */
+export function hasLapsedEntry(voter: Voter): boolean {
+  return Object.values(guardStateOf(voter)?.entries ?? {}).some(({ status }) => status === 'lapsed');
+}
+
 /** Whether one of the peers has noted a higher ballot than that of this server's incarnation. */
 export function isSuperseded(voter: Voter, peers: readonly Voter[], name: string): boolean {
   const [own, ...others] = [voter, ...peers].map(guardStateOf);
