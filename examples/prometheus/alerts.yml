@@ -24,11 +24,13 @@ groups:
         annotations:
           summary: 'Lock calls of {{ $labels.instance }} are failing.'
 
-      # The library starts this counter at 0. Otherwise Prometheus would not see the first loss as an increase.
+      # The library starts these counters at 0. Otherwise Prometheus would not see the first loss as an increase.
       - alert: RedlockLockLost
         expr: |
           increase(lock_events{name="redlock.lost"}[5m]) > 0
           or increase(redlock_lost_total[5m]) > 0
+          or increase(lock_events{name="redlock.gone"}[5m]) > 0
+          or increase(redlock_gone_total[5m]) > 0
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.instance }} lost a lock, and its work may have continued without it.'

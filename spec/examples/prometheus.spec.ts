@@ -127,6 +127,16 @@ describe('examples/prometheus/alerts.yml on promtool', () => {
     expectAlerts(before, await scrape(), { 10: ['RedlockLockLost'], 20: [] });
   });
 
+  it('pages for a loss that is only noticed at the release', async () => {
+    const before = await scrapeWithVotes(3);
+    const lease = await lock.mutex('orders/17').acquire();
+    for (const server of servers) await server.command('SET', 'orders/17', 'another holder');
+
+    expect((await lease.release()).kind).to.equal('lost');
+
+    expectAlerts(before, await scrape(), { 10: ['RedlockLockLost'], 20: [] });
+  });
+
   it('opens a ticket when one master stays down, and pages when a second one fails', async () => {
     const before = await scrapeWithVotes(3);
 
