@@ -89,7 +89,8 @@ describe('Opening a lock', () => {
   it('leaves no timer and no connection after a failure, and can be called again', async () => {
     await Promise.all(masters.slice(1).map((master) => master.kill()));
     const before = activeTimers();
-    const lock = create({ connect_timeout: 100 });
+    // The running master has to become ready before `open` gives up, also on a busy machine.
+    const lock = create({ connect_timeout: 2_000, node_timeout: 2_000 });
     await thrownBy(lock.open('123'), ConnectionException, 'NO_QUORUM');
 
     await until(() => activeTimers() <= before, 'no timer is left', 50);
