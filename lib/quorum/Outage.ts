@@ -2,6 +2,7 @@
  * Tracks outages, the periods in which too few masters can vote, and applies `outage_timeout` to the calls that wait.
  */
 
+import { MAX_SILENCE_FACTOR } from '../master/connection/Deadlines';
 import type { Master } from '../master/Master';
 import { MAX_BACKOFF_MS } from '../time/Backoff';
 import { canVote } from './health/WriteProbe';
@@ -30,6 +31,11 @@ export class Outage {
     return this.#sinceMs;
   }
 
+  /** Whether a master cannot vote because it has not replied, as opposed to refusing connections or locks. */
+  get hasSilentMaster(): boolean {
+    return this.masters.some((master) => !canVote(master) && master.lastError?.kind === 'timeout');
+  }
+
   /** Must be called whenever the state or health of a master changes. */
   update(): void {
     const wasActive = this.#sinceMs < Infinity;
@@ -46,10 +52,10 @@ export class OutageLimit {
 
   /**
    * @param limitMs `outage_timeout`, or Infinity for no limit
-   * @param nodeTimeoutMs the longest that one connection attempt can take
+   * @param nodeTimeoutMs the time after which a master counts as silent
    */
   constructor(
-    private readonly outage: Pick<Outage, 'sinceMs'>,
+    private readonly outage: Pick<Outage, 'sinceMs'> & Partial<Pick<Outage, 'hasSilentMaster'>>,
     private readonly limitMs: number,
     private readonly nodeTimeoutMs: number,
   ) {}
@@ -74,7 +80,9 @@ export class OutageLimit {
   get deadlineMs(): number {
     if (this.#failingSinceMs === Infinity) return Infinity;
     const outageStartedMs = Math.min(this.#failingSinceMs, this.outage.sinceMs);
-    const reconnectionMs = 1.5 * (this.nodeTimeoutMs + MAX_BACKOFF_MS);
+    // A handshake that began during the outage waits several timeouts for its reply before the next one can start.
+    const patienceMs = this.outage.hasSilentMaster === true ? (MAX_SILENCE_FACTOR - 1) * this.nodeTimeoutMs : 0;
+    const reconnectionMs = patienceMs + 1.5 * (this.nodeTimeoutMs + MAX_BACKOFF_MS);
     const earliestMs = this.#callStartedMs + Math.min(this.limitMs, reconnectionMs);
     return Math.max(outageStartedMs + this.limitMs, earliestMs);
   }

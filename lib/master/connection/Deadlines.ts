@@ -18,7 +18,7 @@ import type { RoundTrips } from './RoundTrips';
  * With an overdue command, the connection ends after this many timeouts without a reply. By default, TCP has
  * retransmitted three times by then, and a new connection is usually quicker than waiting for the fourth time.
  */
-const MAX_SILENCE_FACTOR = 4;
+export const MAX_SILENCE_FACTOR = 4;
 
 /** Replies that keep arriving extend the wait for a vote only up to this many timeouts, so that no backlog builds up. */
 const MAX_BACKLOG_FACTOR = 8;

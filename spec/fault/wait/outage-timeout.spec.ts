@@ -124,6 +124,17 @@ describe('A call with an outage_timeout', () => {
     });
   }
 
+  it('detects the return of a master while a connection from the outage is still waiting for its reply', async () => {
+    const lock = await open(1, LONG_LIMIT_MS);
+    proxies[0]?.drop();
+    await expectGiveUp(acquire(lock));
+    await until(() => proxies[0]?.connections === 0, 'a connection has been given up');
+    await until(() => proxies[0]?.connections === 1, 'the next one has been made');
+    proxies[0]?.passNew();
+
+    expect((await acquire(lock)).isValid()).to.equal(true);
+  });
+
   it('gives up together with the other waiting calls, and not after them', async () => {
     const lock = await open(3, 1_000);
     await Promise.all(masters.map((master) => master.kill()));
