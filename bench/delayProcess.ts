@@ -24,6 +24,10 @@ function deliverDue(): void {
   if (held.length > 0) setImmediate(deliverDue);
 }
 
+function hold(deliver: () => void): void {
+  if (held.push({ dueMs: performance.now() + delayMs, deliver }) === 1) setImmediate(deliverDue);
+}
+
 function link(client: Socket, master: Endpoint): void {
   const server = connect({ ...master, noDelay: true });
   // A request begins a round trip unless it follows another one without a reply in between.
@@ -35,14 +39,14 @@ function link(client: Socket, master: Endpoint): void {
     isAnswered = false;
   });
   server.on('data', (bytes: Buffer) => {
-    const deliver = (): void => {
+    hold(() => {
       isAnswered = true;
       client.write(bytes);
-    };
-    if (held.push({ dueMs: performance.now() + delayMs, deliver }) === 1) setImmediate(deliverDue);
+    });
   });
   client.on('error', () => {}).on('close', () => server.destroy());
-  server.on('error', () => {}).on('close', () => client.destroy());
+  // The end of the connection must not overtake the last reply, such as the one to QUIT.
+  server.on('error', () => {}).on('close', () => hold(() => client.end()));
 }
 
 async function listenFor(master: Endpoint): Promise<Endpoint> {
