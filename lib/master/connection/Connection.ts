@@ -20,6 +20,7 @@
  *
  * - `ScriptCall` extends `Command`. It overrides `toWritable` and replaces `args` and `promise`, so that lock tokens
  *   never reach errors or the tracing channel.
+ * - `Connection` passes a `WriteBatcher` as the `stream` argument of `sendCommand`, to save system calls.
  * - `ReplyOrder` wraps each command's `resolve` and `reject`, to catch a pub/sub message that is taken for a reply.
  * - `RedisWithAuthFallback` overrides `sendCommand`, changes the error of HELLO and sets `condition.protocol`, so that
  *   Redis 6.0 works with its default user disabled.
@@ -83,8 +84,8 @@ export interface ConnectionOwner {
 
 export interface RunOptions {
   /**
-   * The admission proof, which is appended to the arguments; null for none. It is separate from them so that it can be
-   * replaced if it is outdated.
+   * The admission proof, which is appended to the arguments; null for none. It is separate from them because all
+   * masters of a round share the other arguments, which are then encoded only once.
    */
   readonly proof: string | null;
   /** Whether the caller gives up after one timeout, even if the connection waits longer for a reply. */
@@ -339,8 +340,9 @@ export class Connection {
     // Batching would only delay a single caller. With many callers, even the first command of a tick is batched. The
     // server would otherwise answer it separately, which splits the callers into ever smaller batches.
     if (this.#hasManyCallers) this.startBatch();
-    const outcome = this.#track(call.unmaskReply(this.#redis.sendCommand(call) as Promise<unknown>), tracking);
-    this.#batcher.onCommand();
+    const stream = this.#batcher.isBatching ? (this.#batcher as never) : undefined;
+    const outcome = this.#track(call.unmaskReply(this.#redis.sendCommand(call, stream) as Promise<unknown>), tracking);
+    this.#batcher.writePartIfFull();
     return outcome;
   }
 

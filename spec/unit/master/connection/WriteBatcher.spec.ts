@@ -1,4 +1,3 @@
-import { Writable } from 'node:stream';
 import { setImmediate as nextTick } from 'node:timers/promises';
 import { expect } from 'chai';
 import { useFakeTimers } from 'sinon';
@@ -6,25 +5,20 @@ import { WriteBatcher } from '../../../../lib/master/connection/WriteBatcher';
 
 describe('WriteBatcher', () => {
   let written: string[];
-  let socket: Writable;
+  let socket: { destroyed: boolean; write(text: string): unknown };
   let batcher: WriteBatcher;
 
   beforeEach(() => {
     written = [];
-    socket = new Writable({
-      writev(chunks, done) {
-        written.push(chunks.map(({ chunk }) => String(chunk)).join(''));
-        done();
-      },
-    });
+    socket = { destroyed: false, write: (text) => written.push(text) };
     batcher = new WriteBatcher(() => {});
   });
 
   function send(...commands: readonly string[]): void {
     batcher.start(socket);
     for (const command of commands) {
-      socket.write(command);
-      batcher.onCommand();
+      batcher.write(command);
+      batcher.writePartIfFull();
     }
   }
 
