@@ -133,11 +133,10 @@ export async function measureUsage(durationMs: number): Promise<Usage> {
 async function countTimers(masters: readonly Master[], count: number): Promise<void> {
   const lock = await openLock(masters);
   try {
-    const before = timersInMemory();
     const leases = await acquireMany(lock, count, LONG_TTL_MS);
-    const held = timersInMemory() - before;
+    const held = timersInMemory();
     const watched = leases.filter(({ signal }) => !signal.aborted).length;
-    print('timers for all leases', `${held}; ${timersInMemory() - before} once ${watched} signals are watched`);
+    print('timers in the whole process', `${held}; ${timersInMemory()} once ${watched} signals are watched`);
     await releaseMany(leases);
   } finally {
     await lock.close('bench');
