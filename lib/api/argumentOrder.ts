@@ -15,7 +15,7 @@ import { checkKeys } from './validation';
 const CALLS = {
   // A caller of `acquire(keys, ttl)` comes from `redlock`, and expects an object that it can release.
   acquire: { form: 'acquireLease(null, keys, ttl)', takesList: false },
-  acquireLock: { form: 'acquireLock(null, key, ttl), or acquireLease() for several keys', takesList: false },
+  acquireLock: { form: 'acquireLock(null, key, ttl, timeout), or acquireLease() for several keys', takesList: false },
   tryAcquireLock: { form: 'tryAcquireLock(null, key, ttl), or tryAcquireLease() for several keys', takesList: false },
   releaseLock: { form: 'releaseLock(null, key)', takesList: false },
   acquireLease: { form: 'acquireLease(null, keys, ttl)', takesList: true },

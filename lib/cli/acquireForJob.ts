@@ -120,7 +120,9 @@ async function reportHolders(lock: RedisLock, request: RunRequest, waitEnded: Ab
   await sleep(REPORT_WAIT_AFTER_MS, null, { signal: waitEnded }).catch(() => {});
   // An error is ignored here, because the waiting call reports it.
   const info = waitEnded.aborted ? null : await lock.inspect(null, key).catch(() => null);
-  const holders = info?.holders.map(({ owner, since }) => `${owner ?? 'another client'} since ${since ?? '?'}`) ?? [];
+  const holders = (info?.holders ?? []).map(({ owner, since }) =>
+    owner === null ? 'another library or by data that is not a lock' : `${owner} since ${since}`,
+  );
   const heldBy = holders.length === 0 ? '' : `, held by ${holders.join(' and ')}`;
   if (!waitEnded.aborted) log(`waiting for the lock ${quoteKey(key)}${heldBy}`);
 }

@@ -49,7 +49,8 @@ export function badArgumentError(
 ): ApplicationException {
   const isMistyped = typeof value === 'string' && code !== ErrorCode.BAD_KEY;
   const shown = isMistyped ? JSON.stringify(value) : toDisplayText(value);
-  const described = printable(isMistyped ? `${describeValue(value)}. Convert it with Number()` : shown || 'empty');
+  const hint = isMistyped && !Number.isNaN(Number(value)) ? '. Convert it with Number()' : '';
+  const described = printable(isMistyped ? describeValue(value) + hint : shown || 'empty');
   const message = `The ${label} must be ${expected}, but is ${described}`;
   return new BadRequestException(traceIdOf(context), code, message).withDetails(name, shown);
 }

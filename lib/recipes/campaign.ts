@@ -10,6 +10,7 @@ import { abortOnRead } from '../lease/leaseSignal';
 import { onAbort } from '../time/onAbort';
 import { MAX_TIMER_MS, Timer } from '../time/Timer';
 import { WakeableTimer } from '../time/WakeableTimer';
+import { checkMutexAndCallback } from './checkMutexAndCallback';
 
 /** The delay before the next campaign after an outage or a lost lock. */
 const RETRY_DELAY_MS = 1_000;
@@ -46,13 +47,14 @@ export interface Leadership<Held extends Lease = Lease> {
  *   finish before another process can lead
  * @returns when the campaign was stopped and this process no longer leads
  * @throws the error of `lead`, after the mutex is released, unless it only reports that the signal fired or the lock closed
- * @throws `NOT_OPENED` if it is called after `close`, and a `ConfigException` if the configuration is invalid
+ * @throws `NOT_OPENED` if it is called after `close`, and a `ConfigException` if an argument or the configuration is invalid
  */
 export async function campaign<Held extends Lease>(
   mutex: Locker<Held>,
   lead: (leadership: Leadership<Held>) => unknown,
   signal: CancelSignal | null = null,
 ): Promise<void> {
+  checkMutexAndCallback(mutex, lead, 'campaign(lock.mutex(key), ({ signal }) => lead(signal))');
   const stopSignals = [...signalsIn(signal), ...mutex.stopSignals];
   const stop = AbortSignal.any(stopSignals);
   const { closing } = mutex;

@@ -6,6 +6,7 @@ import { checkDuration, MIN_TTL_MS } from '../contract/argumentChecks';
 import { ErrorCode, isLockError } from '../contract/ErrorCode';
 import type { Lease } from '../lease/Lease';
 import { WakeableTimer } from '../time/WakeableTimer';
+import { checkMutexAndCallback } from './checkMutexAndCallback';
 import { MAX_OUTAGE_MS, OUTAGE_RETRY_MS, RunMarker } from './RunMarker';
 
 /** With `retry`, a host waits for the running job in steps of this length, so that it can tell how long an outage lasts. */
@@ -57,6 +58,7 @@ export async function oncePer<T, Held extends Lease>(
   extra?: unknown,
 ): Promise<T | null> {
   checkDuration(null, ErrorCode.BAD_TTL, 'ttl', ms, MIN_TTL_MS, 'period');
+  checkMutexAndCallback(mutex, work, 'oncePer(lock.mutex(key), ms, () => job())');
   warnOfTrailingSignal(mutex.owner, extra, 'oncePer');
   const jobOptions = normalizeOptionsArgument(mutex.owner, options ?? {}, 'oncePer');
   checkOptions(null, jobOptions, 'oncePer');

@@ -17,8 +17,8 @@ describe('Arguments in the order that the redlock package uses', () => {
   });
 
   const calls: readonly (readonly [line: string, call: () => Promise<unknown>])[] = [
-    ['acquireLock(null, key, ttl)', () => lock.acquireLock(untyped(['a']), untyped(1000), untyped(undefined))],
-    ['acquireLock(null, key, ttl)', () => lock.acquireLock('a', untyped(1000), untyped(undefined))],
+    ['acquireLock(null, key, ttl, timeout)', () => lock.acquireLock(untyped(['a']), untyped(1000), untyped(undefined))],
+    ['acquireLock(null, key, ttl, timeout)', () => lock.acquireLock('a', untyped(1000), untyped(undefined))],
     ['acquireLease(null, keys, ttl)', () => lock.acquire(untyped(['a']), untyped(1000))],
     ['acquireLease() for several keys', () => lock.acquireLock(untyped(['a', 'b']), untyped(1000), untyped(undefined))],
     ['acquireLease() for several keys', () => lock.acquireLock(null, untyped(['a', 'b']), 1000)],
@@ -31,8 +31,8 @@ describe('Arguments in the order that the redlock package uses', () => {
       () => lock.withLock(untyped(['a']), untyped(1000), untyped(callback), untyped(undefined)),
     ],
     ['withLock(null, keys, ttl, work)', () => lock.withLock(untyped(['a']), untyped(1000), untyped({}), callback)],
-    ['acquireLock(null, key, ttl)', () => lock.acquireLock(untyped(['a']), 'b', 1000)],
-    ['acquireLock(null, key, ttl)', () => lock.acquireLock(untyped(['k'.repeat(500)]), untyped(1000), 1000)],
+    ['acquireLock(null, key, ttl, timeout)', () => lock.acquireLock(untyped(['a']), 'b', 1000)],
+    ['acquireLock(null, key, ttl, timeout)', () => lock.acquireLock(untyped(['k'.repeat(500)]), untyped(1000), 1000)],
     ['withLock(null, keys, ttl, work)', () => lock.withLock(null, untyped(callback), 1000, callback)],
   ];
   for (const [index, [line, call]] of calls.entries()) {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
-import { InvalidStateException } from 'pip-services4-commons-node';
+import { ConfigException, InvalidStateException } from 'pip-services4-commons-node';
 import { campaign, type Leadership, type RedisLock } from '../../../lib';
 import { until } from '../../support/until';
 import {
@@ -17,6 +17,14 @@ describe('A campaign', () => {
   const locks = useLocks();
   const masters = useMasters(3);
   const config = () => ({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+
+  it('rejects a first argument that is not a mutex, and a second that is not a function', async () => {
+    const lock = locks.create(config());
+    const lead = (): void => {};
+
+    await thrownBy(campaign('leader' as never, lead), ConfigException, 'BAD_OPTION');
+    await thrownBy(campaign(lock.mutex('leader'), undefined as never), ConfigException, 'BAD_OPTION');
+  });
 
   /** Returns a leader callback that records when it starts and stops. Stopping takes one tick. */
   const recordingLeader =

@@ -1,0 +1,19 @@
+/** Checks the two arguments that `oncePer` and `campaign` have in common. */
+import type { Locker } from '../api/Locker';
+import { badOptionError } from '../api/checkOptions';
+
+/**
+ * Call this before the lock is taken. Otherwise a caller that passes `job()` instead of `job` would use up the period
+ * on every host, although no job has run.
+ *
+ * @param example a correct call, for the error message
+ */
+export function checkMutexAndCallback(mutex: unknown, callback: unknown, example: string): void {
+  // `instanceof` would reject a mutex from another copy of this package.
+  if (typeof (mutex as Partial<Locker> | null)?.withoutRetryLimit !== 'function') {
+    throw badOptionError(null, `The first argument must be a mutex, as in ${example}`);
+  }
+  if (typeof callback !== 'function') {
+    throw badOptionError(null, `The callback must be a function, as in ${example}`);
+  }
+}
