@@ -49,10 +49,14 @@ describe('An upgrade of a cluster', () => {
     for (const slot of SLOTS) {
       await cluster.failOver(await replicaOf(cluster, await cluster.ownerOf(slot)));
       await waitForNewGrant(other);
-      await until(
-        async () => (await other.inspect(null, 'leader')).unanswered.length === 0,
-        'all voting slots respond',
-      );
+      // The holder is idle between renewals, and reports a demoted primary as ready until its next poll. Without a call
+      // of its own, it could miss two failovers, and would then send its release to two replicas.
+      for (const lock of [other, holder]) {
+        await until(
+          async () => (await lock.inspect(null, 'leader')).unanswered.length === 0,
+          'all voting slots respond',
+        );
+      }
       await waitUntilReady(holder, other);
     }
     const { twice, granted } = await contender.stop();
