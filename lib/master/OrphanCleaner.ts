@@ -115,9 +115,14 @@ export class OrphanCleaner {
   /** Never rejects, but appends a failure to `errors`. */
   async #delete(orphan: DueOrphan, isUrgent: boolean, errors: MasterError[]): Promise<void> {
     try {
-      const args = [...orphan.keys, orphan.token];
-      const options = { proof: this.master.admissionProof, isUrgent, isWanted: () => true };
-      const reply = await this.connection.run(this.script, orphan.keys.length, args, options);
+      const reply = await this.connection.run({
+        script: this.script,
+        numKeys: orphan.keys.length,
+        args: [...orphan.keys, orphan.token],
+        proof: this.master.admissionProof,
+        isUrgent,
+        isWanted: () => true,
+      });
       // Keep the orphan if the master has lost data, because its recovery may copy the lock back from another master.
       if (typeof reply !== 'number') throw notAdmittedError(this.connection.address);
       this.orphans.markDeleted(orphan);

@@ -21,8 +21,9 @@ export class Incarnations {
     return this.masters[index]?.incarnationCount === this.#counts[index];
   }
 
-  /** Whether all votes count, as they usually do. */
+  /** Whether all votes count, as they usually do. Each reply to a release asks this, so it allocates nothing. */
   get areAllCurrent(): boolean {
-    return this.#counts.every((_, index) => this.isCurrent(index));
+    for (let index = 0; index < this.#counts.length; index += 1) if (!this.isCurrent(index)) return false;
+    return true;
   }
 }

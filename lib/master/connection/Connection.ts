@@ -43,7 +43,7 @@ import type { Script, ScriptArgument } from '../Script';
 import type { ScriptAdapter } from '../ScriptAdapter';
 import { TopologyWatcher } from '../topology/TopologyWatcher';
 import { CredentialRefresher } from './credentials';
-import { Deadlines, type HalfOpenProbe } from './Deadlines';
+import { Deadlines, type HalfOpenProbe, type KeepWaiting } from './Deadlines';
 import { isHalfOpen } from './halfOpen';
 import { applyEndpoint, disconnect, unrefReconnectTimer, redisOptions } from './redisOptions';
 import { RedisWithAuthFallback } from './RedisWithAuthFallback';
@@ -82,7 +82,11 @@ export interface ConnectionOwner {
   renewProof(outdated: string): Promise<string | null>;
 }
 
-export interface RunOptions {
+export interface ScriptRequest {
+  readonly script: Script;
+  readonly numKeys: number;
+  /** The keys, followed by the other arguments. */
+  readonly args: readonly ScriptArgument[];
   /**
    * The admission proof, which is appended to the arguments; null for none. It is separate from them because all
    * masters of a round share the other arguments, which are then encoded only once.
@@ -97,13 +101,12 @@ export interface RunOptions {
   readonly isWanted: (mayHaveRun: boolean) => boolean;
 }
 
-/** How the outcome of a command is handled. */
-interface Tracking {
-  readonly isUrgent?: boolean;
-  /** Whether the command compares the replication id, so that its success renews the trust in the server. */
-  readonly isVerifying?: boolean;
-  /** Handles an error reply. It resolves to a substitute for the reply, such as that of a resend. */
-  readonly recover?: (error: MasterError) => Promise<unknown>;
+/** One try of a request. */
+interface Try {
+  readonly request: ScriptRequest;
+  readonly useSha: boolean;
+  /** Whether the script compares the replication id, so that its success renews the trust in the server. */
+  readonly isVerifying: boolean;
 }
 
 /** What a master needs from its connection. `memory://` has its own implementation. */
@@ -274,28 +277,32 @@ export class Connection {
    * @throws MasterError with `mayHaveRun` if no reply arrived, or of the kind `unadmitted` if the connection was dropped
    *   because it may lead to another server than before
    */
-  run(script: Script, numKeys: number, args: readonly ScriptArgument[], options: RunOptions): Promise<unknown> {
-    const { isUrgent, isWanted } = options;
-    const send = (useSha: boolean, proof: string | null): Promise<unknown> => {
-      const extendedProof = proof === null ? null : this.identityCheck.extendProof(proof, this.#hasManyCallers);
-      const recover = async (error: MasterError): Promise<unknown> => {
-        if (proof !== null && error.replyCode === OUTDATED_PROOF_ERROR) {
-          const renewed = await this.owner.renewProof(proof);
-          if (renewed === null) return [NOT_ADMITTED_REPLY];
-          if (!isWanted(false)) throw this.#withdrawnError();
-          return send(this.supportsEvalsha, renewed);
-        }
-        const isReplaced = error.replyCode === SERVER_REPLACED_ERROR;
-        if (!isReplaced && !(useSha && error.replyCode === 'NOSCRIPT')) throw error;
-        if (!isWanted(false)) throw this.#withdrawnError();
-        if (isReplaced) throw this.#dropAfterFailover('has a new replication id');
-        if (this.owner.onScriptMissing(script)) throw this.#dropAfterFailover('has lost its cached scripts');
-        return send(false, proof);
-      };
-      const call = this.#createCall(script, useSha, numKeys, args, extendedProof);
-      return this.#sendScript(call, { isUrgent, isVerifying: extendedProof !== proof, recover });
-    };
-    return send(this.supportsEvalsha, options.proof);
+  run(request: ScriptRequest): Promise<unknown> {
+    return this.#try(request, this.supportsEvalsha);
+  }
+
+  #try(request: ScriptRequest, useSha: boolean): Promise<unknown> {
+    const { script, numKeys, args, proof } = request;
+    const extendedProof = proof === null ? null : this.identityCheck.extendProof(proof, this.#hasManyCallers);
+    const call = this.#createCall(script, useSha, numKeys, args, extendedProof);
+    return this.#sendScript(call, { request, useSha, isVerifying: extendedProof !== proof });
+  }
+
+  /** Handles an error reply to a script. It resolves to a substitute for the reply, such as that of another try. */
+  async #recover({ request, useSha }: Try, error: MasterError): Promise<unknown> {
+    const { script, proof, isWanted } = request;
+    if (proof !== null && error.replyCode === OUTDATED_PROOF_ERROR) {
+      const renewed = await this.owner.renewProof(proof);
+      if (renewed === null) return [NOT_ADMITTED_REPLY];
+      if (!isWanted(false)) throw this.#withdrawnError();
+      return this.run({ ...request, proof: renewed });
+    }
+    const isReplaced = error.replyCode === SERVER_REPLACED_ERROR;
+    if (!isReplaced && !(useSha && error.replyCode === 'NOSCRIPT')) throw error;
+    if (!isWanted(false)) throw this.#withdrawnError();
+    if (isReplaced) throw this.#dropAfterFailover('has a new replication id');
+    if (this.owner.onScriptMissing(script)) throw this.#dropAfterFailover('has lost its cached scripts');
+    return this.#try(request, false);
   }
 
   #withdrawnError(): MasterError {
@@ -336,28 +343,36 @@ export class Connection {
     return this.#deadlines.inFlight >= 2 || this.#batcher.lastBatchHadSeveral;
   }
 
-  #sendScript(call: ScriptCall, tracking?: Tracking): Promise<unknown> {
+  #sendScript(call: ScriptCall, currentTry?: Try): Promise<unknown> {
     // Batching would only delay a single caller. With many callers, even the first command of a tick is batched. The
     // server would otherwise answer it separately, which splits the callers into ever smaller batches.
     if (this.#hasManyCallers) this.startBatch();
     const stream = this.#batcher.isBatching ? (this.#batcher as never) : undefined;
-    const outcome = this.#track(call.unmaskReply(this.#redis.sendCommand(call, stream) as Promise<unknown>), tracking);
+    const outcome = this.#track(
+      call.unmaskReply(this.#redis.sendCommand(call, stream) as Promise<unknown>),
+      currentTry,
+    );
     this.#batcher.writePartIfFull();
     return outcome;
   }
 
-  /** Starts the timeout of a command that was just sent, and converts its errors. */
-  #track(reply: Promise<unknown>, { isUrgent, isVerifying, recover }: Tracking = {}): Promise<unknown> {
+  /**
+   * Starts the timeout of a command that was just sent, and converts its errors.
+   *
+   * @param currentTry present if the command was sent by {@link run}
+   */
+  #track(reply: Promise<unknown>, currentTry?: Try): Promise<unknown> {
     return new Promise((resolve, reject) => {
       // In any other status, ioredis has rejected the command without sending it, and no reply would end its timeout.
       if (this.#redis.status === 'ready') {
-        const giveUp = (): void => reject(this.#unanswered(this.#timeoutError()));
         const mayBeDead = this.#deadlines.isIdle || this.owner.isBeingRechecked === true;
-        this.#deadlines.onSent(mayBeDead ? this.#halfOpenProbe(reply) : null, isUrgent === true ? giveUp : null);
+        const isUrgent = currentTry?.request.isUrgent === true;
+        this.#deadlines.onSent(mayBeDead ? this.#halfOpenProbe(reply) : null, isUrgent ? reject : null);
       }
       const onReply = (value: unknown): void => {
         this.roundTrips.record(this.#deadlines.onReply());
-        if (isVerifying === true) this.identityCheck.verifiedAtMs = this.#deadlines.lastReplyMs ?? -Infinity;
+        if (currentTry?.isVerifying === true)
+          this.identityCheck.verifiedAtMs = this.#deadlines.lastReplyMs ?? -Infinity;
         resolve(value);
       };
       const onFailure = (cause: unknown): void => {
@@ -366,8 +381,8 @@ export class Connection {
         this.roundTrips.record(this.#deadlines.onReply());
         // Another server may be the master now. Reconnecting looks up its address again.
         if (isDemotionError(error.kind)) this.drop(error);
-        if (recover === undefined) reject(error);
-        else recover(error).then(resolve, reject);
+        if (currentTry === undefined) reject(error);
+        else this.#recover(currentTry, error).then(resolve, reject);
       };
       reply.then(onReply, onFailure);
     });
@@ -437,7 +452,7 @@ export class Connection {
     if (kind === 'not-redis') this.#redis.stream.destroy();
   }
 
-  #onTimeout(hasStalled: boolean, keepWaiting: (() => void) | null): void {
+  #onTimeout(hasStalled: boolean, keepWaiting: KeepWaiting | null): void {
     const { status, stream } = this.#redis;
     if (hasStalled && status === 'ready') {
       // A frozen host receives nothing, so the missing reply is no evidence against the server.
@@ -448,7 +463,7 @@ export class Connection {
     const hasReachedServer = status !== 'connecting' || socketPhase(stream) === 'tls-handshake';
     const isWorthKeeping = hasReachedServer && (this.owner.isBeingPrepared === true || this.roundTrips.isLossy);
     if (keepWaiting === null || !isWorthKeeping) return this.drop(this.#timeoutError());
-    keepWaiting();
+    keepWaiting(this.#unanswered(this.#timeoutError()));
     this.owner.onOverdue(this.#timeoutError());
   }
 

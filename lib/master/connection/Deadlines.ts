@@ -44,13 +44,19 @@ const PROBE_ROUND_TRIPS = 6;
 /** Tests whether the connection is dead, within the time that the command has left. */
 export type HalfOpenProbe = (remainingMs: number) => unknown;
 
+/** Makes the caller of an overdue command give up. */
+type GiveUp = (error: Error) => void;
+
+/** Makes the expired commands overdue. The callers that cannot wait get this error. */
+export type KeepWaiting = (error: Error) => void;
+
 /**
  * Called when a command has expired. It either drops the connection or calls `keepWaiting`.
  *
  * @param hasStalled whether this process noticed the expiry over a timeout late, and so must have stalled
- * @param keepWaiting makes the command overdue; null if one has been overdue for too long
+ * @param keepWaiting null if a command has been overdue for too long
  */
-type ExpiryHandler = (hasStalled: boolean, keepWaiting: (() => void) | null) => void;
+type ExpiryHandler = (hasStalled: boolean, keepWaiting: KeepWaiting | null) => void;
 
 export class Deadlines {
   /** The time of the latest reply, on the monotonic clock; null before the first one on this connection. */
@@ -58,7 +64,7 @@ export class Deadlines {
   /** The start time of each command, oldest first. */
   readonly #startedMs: number[] = [];
   /** For each command, the function that makes its caller give up; null if the caller can wait. */
-  readonly #giveUps: ((() => void) | null)[] = [];
+  readonly #giveUps: (GiveUp | null)[] = [];
   /** The index of the oldest command in flight. The entries before it are answered, and are removed in bulk. */
   #oldest = 0;
   /** How many of the oldest commands in flight are overdue. */
@@ -102,7 +108,7 @@ export class Deadlines {
    * @param probe for the first command on an idle connection; called if most of the timeout passes without a reply
    * @param giveUp called if the command becomes overdue
    */
-  onSent(probe: HalfOpenProbe | null = null, giveUp: (() => void) | null = null): void {
+  onSent(probe: HalfOpenProbe | null = null, giveUp: GiveUp | null = null): void {
     const nowMs = performance.now();
     this.#lastSentMs = nowMs;
     this.#lastSentWallMs = Date.now();
@@ -208,13 +214,13 @@ export class Deadlines {
     this.#cancel = afterPendingIo(() => {
       if (this.lastReplyMs !== lastReplyMs) return this.#checkOldest();
       this.#cancel = null;
-      this.onExpired(hasStalled, nowMs < this.#patienceEndsAtMs ? () => this.#markOverdue(nowMs) : null);
+      this.onExpired(hasStalled, nowMs < this.#patienceEndsAtMs ? (error) => this.#markOverdue(nowMs, error) : null);
     });
   }
 
-  #markOverdue(nowMs: number): void {
+  #markOverdue(nowMs: number, error: Error): void {
     while ((this.#startedMs[this.#oldest + this.#overdue] ?? Infinity) + this.timeoutMs - nowMs <= 0) {
-      this.#giveUps[this.#oldest + this.#overdue]?.();
+      this.#giveUps[this.#oldest + this.#overdue]?.(error);
       this.#overdue += 1;
     }
     this.#checkOldest();

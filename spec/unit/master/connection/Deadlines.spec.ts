@@ -239,7 +239,9 @@ describe('Deadlines', () => {
     let drops: number;
     beforeEach(() => {
       drops = 0;
-      deadlines = new Deadlines(TIMEOUT_MS, (_, keepWaiting) => (keepWaiting === null ? (drops += 1) : keepWaiting()));
+      deadlines = new Deadlines(TIMEOUT_MS, (_, keepWaiting) =>
+        keepWaiting === null ? (drops += 1) : keepWaiting(new Error('overdue')),
+      );
     });
 
     async function advance(ms: number): Promise<void> {
