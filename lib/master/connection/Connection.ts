@@ -352,7 +352,7 @@ export class Connection {
       call.unmaskReply(this.#redis.sendCommand(call, stream) as Promise<unknown>),
       currentTry,
     );
-    this.#batcher.writePartIfFull();
+    this.#batcher.writePartIfFull(this.owner.isOnlyMaster === true);
     return outcome;
   }
 

@@ -7,9 +7,11 @@ describe('WriteBatcher', () => {
   let written: string[];
   let socket: { destroyed: boolean; write(text: string): unknown };
   let batcher: WriteBatcher;
+  let isOnlyMaster: boolean;
 
   beforeEach(() => {
     written = [];
+    isOnlyMaster = true;
     socket = { destroyed: false, write: (text) => written.push(text) };
     batcher = new WriteBatcher(() => {});
   });
@@ -18,7 +20,7 @@ describe('WriteBatcher', () => {
     batcher.start(socket);
     for (const command of commands) {
       batcher.write(command);
-      batcher.writePartIfFull();
+      batcher.writePartIfFull(isOnlyMaster);
     }
   }
 
@@ -44,6 +46,17 @@ describe('WriteBatcher', () => {
 
     await nextTick();
     expect(written.join('')).to.equal(commands.join(''));
+  });
+
+  it('uses larger parts if the lock has several masters', async () => {
+    isOnlyMaster = false;
+    send(...'a'.repeat(100));
+    expect(written).to.eql([]);
+
+    send(...'b'.repeat(100));
+    expect(written).to.have.length(1);
+    await nextTick();
+    expect(written.join('')).to.equal('a'.repeat(100) + 'b'.repeat(100));
   });
 
   it('writes a batch that was left open under fake timers, and then keeps working', async () => {
