@@ -149,13 +149,20 @@ export class Renewer {
     while (this.#inFlight < CAPACITY_FRACTION * this.roundCapacity()) {
       const renewal = this.#takeFromBacklog() ?? this.#takeDoubtful();
       if (renewal === undefined) return;
-      const startedMs = performance.now();
-      this.#inFlight += 1;
-      void this.#renew(renewal).finally(() => {
-        this.#durationMs = Math.max(performance.now() - startedMs, DURATION_DECAY * this.#durationMs);
-        this.#inFlight -= 1;
-        this.#startBacklog();
-      });
+      void this.#renewInTurn(renewal);
+    }
+  }
+
+  /** Counts a renewal against the capacity while it runs, and then starts the next one. */
+  async #renewInTurn(renewal: Renewal): Promise<void> {
+    const startedMs = performance.now();
+    this.#inFlight += 1;
+    try {
+      await this.#renew(renewal);
+    } finally {
+      this.#durationMs = Math.max(performance.now() - startedMs, DURATION_DECAY * this.#durationMs);
+      this.#inFlight -= 1;
+      this.#startBacklog();
     }
   }
 
