@@ -7,7 +7,7 @@
 
 import type { MasterError } from '../master/errors';
 import type { Master } from '../master/Master';
-import type { ScriptArgument } from '../master/Script';
+import type { Script, ScriptArgument } from '../master/Script';
 import { type AcquireCommand, acquireScript, decodeAcquire, encodeRepair } from '../protocol/acquire';
 import { decodeExtend, EXTEND, type ExtendRequest } from '../protocol/extend';
 import { decodeRelease, RELEASE, type ReleaseRequest } from '../protocol/release';
@@ -27,6 +27,7 @@ interface Round<Request> {
 }
 
 interface AcquireRound extends Round<AcquireCommand> {
+  readonly script: Script;
   readonly proposal: FencingProposal | null;
 }
 
@@ -69,11 +70,11 @@ export class MasterClient {
     this.onHealthChange(this.master);
   }
 
-  acquire({ votes, quorumLock, request, args, proposal }: AcquireRound): Promise<boolean> {
+  acquire({ votes, quorumLock, request, args, script, proposal }: AcquireRound): Promise<boolean> {
     const { address } = this.master;
     // An acquire that was resent after the release would run after it, and leave a lock that nobody owns.
     const shouldResend = (): boolean => !quorumLock.isReleased;
-    return this.master.run(acquireScript(quorumLock).sha, request.keys.length, args, shouldResend).then(
+    return this.master.run(script.sha, request.keys.length, args, shouldResend).then(
       (rawReply) => {
         const reply = decodeAcquire(address, request, rawReply);
         this.#recordRejection(null);

@@ -17,7 +17,7 @@
 import type { Participants } from '../admission/Admission';
 import { MasterError } from '../master/errors';
 import type { Master } from '../master/Master';
-import { encodeAcquire } from '../protocol/acquire';
+import { acquireScript, encodeAcquire } from '../protocol/acquire';
 import { ROUND_LIMIT_MS } from '../protocol/constants';
 import { encodeExtend } from '../protocol/extend';
 import { EXCLUSIVE, kindOf, type LockKind } from '../protocol/lockKinds';
@@ -183,7 +183,8 @@ export class Rounds {
     const { keys, token, queueEntry } = quorumLock;
     const votes = this.#newVotes(grantVerdict);
     const request = { keys, token, ttlMs: validity.ttlMs, fencingToken: proposal?.fencingToken ?? null, queueEntry };
-    const round = { votes, quorumLock, request, args: [...keys, ...encodeAcquire(request)], proposal };
+    const args = [...keys, ...encodeAcquire(request)];
+    const round = { votes, quorumLock, request, args, script: acquireScript(request), proposal };
     const decision = this.#run(votes, (client) => client.acquire(round));
 
     // With a very short TTL, there is no point in waiting for a grant that would arrive expired.
@@ -283,7 +284,7 @@ export class Rounds {
     await this.#run(votes, (client) => client.extend(round));
 
     // A failed extension is a loss only if enough masters say that they lack the token. The outstanding votes may tell.
-    await votes.verdict();
+    if (votes.currentVerdict === null) await votes.verdict();
     if (!votes.hasQuorum() && !this.#isLost(votes)) await votes.waitForAll();
     if (this.#isLost(votes)) return { kind: 'lost', masterVotes: votes.masterVotes };
     if (!votes.hasQuorum()) return { kind: 'no-quorum', masterVotes: votes.countedVotes() };

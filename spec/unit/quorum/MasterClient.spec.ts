@@ -55,7 +55,14 @@ describe('MasterClient', () => {
 
   const acquire = (reply: () => Promise<unknown>): Promise<boolean> => {
     const request = { keys: ['key'], token: 'token', ttlMs: TTL_MS, fencingToken: null, queueEntry: null };
-    return clientWith(reply).acquire({ votes, quorumLock, request, args: ACQUIRE_ARGS, proposal: null });
+    return clientWith(reply).acquire({
+      votes,
+      quorumLock,
+      request,
+      args: ACQUIRE_ARGS,
+      script: ACQUIRE_MUTEX,
+      proposal: null,
+    });
   };
   const release = (reply: () => Promise<unknown>): Promise<boolean> => {
     votes = new Votes(votersAt(['m:0', 'm:1']), 2, releaseVerdict);
