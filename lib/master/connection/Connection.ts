@@ -365,9 +365,8 @@ export class Connection {
     return new Promise((resolve, reject) => {
       // In any other status, ioredis has rejected the command without sending it, and no reply would end its timeout.
       if (this.#redis.status === 'ready') {
-        const mayBeDead = this.#deadlines.isIdle || this.owner.isBeingRechecked === true;
-        const isUrgent = currentTry?.request.isUrgent === true;
-        this.#deadlines.onSent(mayBeDead ? this.#halfOpenProbe(reply) : null, isUrgent ? reject : null);
+        const wasIdle = this.#deadlines.onSent(currentTry?.request.isUrgent === true ? reject : null);
+        if (wasIdle || this.owner.isBeingRechecked === true) this.#deadlines.addProbe(this.#halfOpenProbe(reply));
       }
       const onReply = (value: unknown): void => {
         this.roundTrips.record(this.#deadlines.onReply());

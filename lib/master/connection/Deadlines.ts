@@ -94,28 +94,19 @@ export class Deadlines {
   }
 
   /**
-   * Whether the connection has worked, but has not been used lately. It may have been dropped without notice. A recent
-   * reply proves nothing, because it may have waited in the socket's buffer while this process was frozen.
-   */
-  get isIdle(): boolean {
-    if (this.lastReplyMs === null) return false;
-    return performance.now() - this.#lastSentMs > IDLE_MS || Date.now() - this.#lastSentWallMs > IDLE_MS;
-  }
-
-  /**
    * Starts the timeout of a command.
    *
-   * @param probe for the first command on an idle connection; called if most of the timeout passes without a reply
    * @param giveUp called if the command becomes overdue
+   * @returns whether the connection was idle until now, which means that it has worked, but has not been used lately. It
+   *   may then have been dropped without notice. A recent reply proves nothing, because it may have waited in the socket's
+   *   buffer while this process was frozen
    */
-  onSent(probe: HalfOpenProbe | null = null, giveUp: GiveUp | null = null): void {
+  onSent(giveUp: GiveUp | null = null): boolean {
     const nowMs = performance.now();
+    const wallMs = Date.now();
+    const unusedMs = Math.max(nowMs - this.#lastSentMs, wallMs - this.#lastSentWallMs);
     this.#lastSentMs = nowMs;
-    this.#lastSentWallMs = Date.now();
-    if (probe !== null && this.#probe === null) {
-      this.#probe = probe;
-      this.#aheadOfProbe = this.inFlight;
-    }
+    this.#lastSentWallMs = wallMs;
     // A lost timer means that the clock may have been replaced too, so the start times can no longer be compared with it.
     if (this.#timer?.isLost === true) {
       this.#stopTimer();
@@ -125,6 +116,14 @@ export class Deadlines {
     this.#giveUps.push(giveUp);
     if (this.unrefWhenIdle && this.inFlight === 1) this.#timer?.keepAlive(true);
     if (this.#cancel === null) this.#checkOldest();
+    return this.lastReplyMs !== null && unusedMs > IDLE_MS;
+  }
+
+  /** Calls `probe` if most of the latest command's timeout passes without a reply. Only one probe is pending at a time. */
+  addProbe(probe: HalfOpenProbe): void {
+    if (this.#probe !== null) return;
+    this.#probe = probe;
+    this.#aheadOfProbe = this.inFlight - 1;
   }
 
   /** Restarts the timeouts of the commands that were batched since `sinceMs`, because they were only now written. */

@@ -93,7 +93,8 @@ describe('Deadlines', () => {
       time.tick(tookMs);
       deadlines.onReply();
       time.tick(idleMs);
-      deadlines.onSent(probe);
+      deadlines.onSent();
+      deadlines.addProbe(probe);
       deadlines.onSent();
       time.tick(66);
       expect(probe.args).to.deep.equal([]);
@@ -108,7 +109,8 @@ describe('Deadlines', () => {
   for (const method of ['onReply', 'clear'] as const) {
     it(`do not apply the probe of one command to the next after ${method}()`, () => {
       const probe = spy();
-      deadlines.onSent(probe);
+      deadlines.onSent();
+      deadlines.addProbe(probe);
       deadlines[method]();
       deadlines.onSent();
       time.tick(TIMEOUT_MS);
@@ -123,11 +125,12 @@ describe('Deadlines', () => {
     deadlines.onReply();
     deadlines.onSent();
     time.tick(IDLE_MS + 1);
-    expect(deadlines.isIdle).to.equal(true);
+    expect(deadlines.onSent()).to.equal(true);
     deadlines.clear();
 
     deadlines.onSent();
-    deadlines.onSent(probe);
+    deadlines.onSent();
+    deadlines.addProbe(probe);
     deadlines.onReply();
     time.tick(TIMEOUT_MS - 1);
     expect(probe.callCount).to.equal(1);
@@ -140,7 +143,9 @@ describe('Deadlines', () => {
   ] as const) {
     it(`start the half-open probe after ${startMs} ms if a round trip takes ${minMs} ms`, () => {
       const probe = spy();
-      new Deadlines(TIMEOUT_MS, onExpired, false, { minMs }).onSent(probe);
+      deadlines = new Deadlines(TIMEOUT_MS, onExpired, false, { minMs });
+      deadlines.onSent();
+      deadlines.addProbe(probe);
       time.tick(startMs - 1);
       expect(probe.callCount).to.equal(0);
 
@@ -253,9 +258,9 @@ describe('Deadlines', () => {
 
     it('make each caller give up after its own timeout, and end the connection after four', async () => {
       const [first, second] = [spy(), spy()];
-      deadlines.onSent(null, first);
+      deadlines.onSent(first);
       await advance(150);
-      deadlines.onSent(null, second);
+      deadlines.onSent(second);
       await advance(90);
       expect([first.callCount, second.callCount]).to.eql([1, 0]);
 
@@ -272,7 +277,7 @@ describe('Deadlines', () => {
       deadlines.onSent();
       await advance(350);
       deadlines.onReply();
-      deadlines.onSent(null, giveUp);
+      deadlines.onSent(giveUp);
       await advance(90);
       expect(giveUp.callCount).to.equal(0);
 
@@ -285,7 +290,7 @@ describe('Deadlines', () => {
       ['votes', () => {}, 1],
     ] as const) {
       it(`${expected === 0 ? 'keep' : 'end after eight timeouts'} a connection that slowly works through ${commands}`, async () => {
-        for (let sent = 0; sent < 3; sent++) deadlines.onSent(null, giveUp);
+        for (let sent = 0; sent < 3; sent++) deadlines.onSent(giveUp);
         for (let replies = 0; replies < 2; replies++) {
           await advance(300);
           deadlines.onReply();
@@ -377,20 +382,17 @@ describe('Deadlines', () => {
     expect(await expirations()).to.equal(1);
   });
 
-  it('consider a connection idle if nothing is in flight and its last reply is old', () => {
-    const seen = [deadlines.isIdle];
-    for (const step of [
-      () => time.tick(IDLE_MS + 1),
-      () => deadlines.onSent(),
-      () => deadlines.onReply(),
-      () => time.tick(IDLE_MS + 1),
-      () => deadlines.onSent(),
-      () => deadlines.clear(),
-    ]) {
-      step();
-      seen.push(deadlines.isIdle);
-    }
+  it('consider a connection idle if it has worked and nothing has been sent for a while', () => {
+    const wasIdleAfter = (ms: number): boolean => {
+      time.tick(ms);
+      return deadlines.onSent();
+    };
+    expect(wasIdleAfter(IDLE_MS + 1), 'before the first reply').to.equal(false);
 
-    expect(seen).to.eql([false, false, false, false, true, false, false]);
+    deadlines.onReply();
+    expect([wasIdleAfter(0), wasIdleAfter(IDLE_MS + 1), wasIdleAfter(0)]).to.eql([false, true, false]);
+
+    deadlines.clear();
+    expect(wasIdleAfter(IDLE_MS + 1), 'on a new connection').to.equal(false);
   });
 });
