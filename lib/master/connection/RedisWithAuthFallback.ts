@@ -17,7 +17,7 @@ export class RedisWithAuthFallback extends Redis {
   /** Whether the ACL has denied HELLO, so that it may work after AUTH. */
   #isHelloDenied = false;
 
-  override sendCommand(...[command, stream]: Parameters<Redis['sendCommand']>): unknown {
+  override sendCommand(command: Command, stream?: Parameters<Redis['sendCommand']>[1]): unknown {
     const { name } = command;
     if (name === 'hello') this.#fallBackIfDenied(command);
     this.onCommand(command);
