@@ -13,6 +13,8 @@ interface WarningSession {
 const SECOND_MS = 1000;
 const UNIT_HINT = 'Note that every TTL and timeout is in milliseconds';
 
+const isRunMarker = (keys: readonly string[]): boolean => keys.some((key) => key.endsWith(RUN_MARKER_SUFFIX));
+
 /** A quarantine lasts for `restart_guard`. A lock with a longer TTL can still be held when a master that lost it votes again. */
 export function warnIfTtlTooLong(
   { options, masterSet }: WarningSession,
@@ -23,7 +25,7 @@ export function warnIfTtlTooLong(
   const { restartGuardMs } = options;
   if (ttlMs <= restartGuardMs || restartGuardMs === 0) return;
   // The TTL of a run marker is the period of its job, so the caller could not follow this advice.
-  if (keys.some((key) => key.endsWith(RUN_MARKER_SUFFIX))) return;
+  if (isRunMarker(keys)) return;
   const message =
     `A TTL of ${ttlMs} ms is longer than options.restart_guard (${restartGuardMs} ms). ` +
     'If most masters lose their data or the set of masters changes, the lock may be granted again while it is held. ' +
@@ -31,18 +33,32 @@ export function warnIfTtlTooLong(
   masterSet.warnOnce(message, 'long ttl', context, { code: 'ttl-too-long', ttlMs });
 }
 
-export function warnIfTtlTooShort({ options, masterSet }: WarningSession, context: ContextLike, ttlMs: number): void {
+export function warnIfTtlTooShort(
+  { options, masterSet }: WarningSession,
+  context: ContextLike,
+  ttlMs: number,
+  keys: readonly string[],
+): void {
   const { nodeTimeoutMs } = options;
   // The `Redlock` class waits long for a single server on purpose, because no other master could vote in its place.
   const waitsOnPurpose = options.dropIn !== undefined && masterSet.masters.length === 1;
-  if (ttlMs < 2 * nodeTimeoutMs && !waitsOnPurpose) {
+  const isShortForTimeout = ttlMs < 2 * nodeTimeoutMs && !waitsOnPurpose;
+  if (!isShortForTimeout && ttlMs >= SECOND_MS) return;
+
+  // The caller of `oncePer` has chosen a period, and would look in vain for the TTL of its run marker.
+  const setting = isRunMarker(keys) ? 'period' : 'TTL';
+  const subject =
+    setting === 'period'
+      ? `The period of a job gives its run marker a TTL of ${ttlMs} ms, which`
+      : `A TTL of ${ttlMs} ms`;
+  if (isShortForTimeout) {
     const message =
-      `A TTL of ${ttlMs} ms is shorter than twice options.node_timeout (${nodeTimeoutMs} ms), ` +
+      `${subject} is shorter than twice options.node_timeout (${nodeTimeoutMs} ms), ` +
       'so waiting for one unresponsive master can use up the whole TTL. ' +
-      `Use a longer TTL or a shorter options.node_timeout${ttlMs < SECOND_MS ? `. ${UNIT_HINT}` : ''}`;
-    masterSet.warnOnce(message, 'node_timeout', context, { code: 'ttl-too-short', ttlMs });
-  } else if (ttlMs < SECOND_MS) {
-    const message = `A TTL of ${ttlMs} ms is unusually short. ${UNIT_HINT}`;
-    masterSet.warnOnce(message, 'short ttl', context, { code: 'ttl-too-short', ttlMs });
+      `Use a longer ${setting} or a shorter options.node_timeout${ttlMs < SECOND_MS ? `. ${UNIT_HINT}` : ''}`;
+    masterSet.warnOnce(message, `${setting} below node_timeout`, context, { code: 'ttl-too-short', ttlMs });
+  } else {
+    const message = `${subject} is unusually short. ${UNIT_HINT}`;
+    masterSet.warnOnce(message, `short ${setting}`, context, { code: 'ttl-too-short', ttlMs });
   }
 }

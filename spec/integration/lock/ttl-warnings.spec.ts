@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { Descriptor, References, type RedisLock } from '../../../lib';
+import { Descriptor, oncePer, References, type RedisLock } from '../../../lib';
 import { addressesOf, useLocks, useMasters } from '../../support/locks';
 
 describe('Warnings about a TTL', () => {
@@ -37,6 +37,17 @@ describe('Warnings about a TTL', () => {
     const lease = await previous.acquireLease('123', 'other key', 30_000);
     await successor.adoptLease('123', lease.handOver());
     expect(warnings).to.have.length(1);
+  });
+
+  it('name the period of oncePer if that is what is too short, and still cover a later TTL', async () => {
+    const lock = await open({ node_timeout: 30_000 });
+    await oncePer(lock.mutex('job', { ttl: 60_000 }), 20_000, () => {});
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.include('The period of a job').and.include('Use a longer period');
+
+    await lock.acquireLock('123', 'short', 50_000);
+    expect(warnings).to.have.length(2);
+    expect(warnings[1]).to.include('A TTL of 50000 ms');
   });
 
   it('cover a TTL above the restart guard', async () => {
