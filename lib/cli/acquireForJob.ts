@@ -7,6 +7,7 @@ import { RUN_MARKER_SUFFIX } from '../protocol/constants';
 import { MAX_OUTAGE_MS, type RunMarker } from '../recipes/RunMarker';
 import { isLockError, type Lease, type Locker, type RedisLock } from '..';
 import type { RunRequest } from './commandLine';
+import { heldBy } from './format';
 import { log } from './log';
 
 /** The delay before a periodic job tries again to reach a quorum. */
@@ -120,9 +121,7 @@ async function reportHolders(lock: RedisLock, request: RunRequest, waitEnded: Ab
   await sleep(REPORT_WAIT_AFTER_MS, null, { signal: waitEnded }).catch(() => {});
   // An error is ignored here, because the waiting call reports it.
   const info = waitEnded.aborted ? null : await lock.inspect(null, key).catch(() => null);
-  const holders = (info?.holders ?? []).map(({ owner, since }) =>
-    owner === null ? 'another library or by data that is not a lock' : `${owner} since ${since}`,
-  );
-  const heldBy = holders.length === 0 ? '' : `, held by ${holders.join(' and ')}`;
-  if (!waitEnded.aborted) log(`waiting for the lock ${quoteKey(key)}${heldBy}`);
+  const holders = info?.holders ?? [];
+  const held = holders.length === 0 ? '' : `, held ${holders.map(heldBy).join(' and ')}`;
+  if (!waitEnded.aborted) log(`waiting for the lock ${quoteKey(key)}${held}`);
 }

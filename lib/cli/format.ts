@@ -60,11 +60,15 @@ export function formatLockInfo(info: LockInfo): string {
   ].join('\n');
 }
 
-function holderText({ owner, since, remainingMs, masters }: LockHolder): string {
-  const who =
-    owner === null ? 'by another library, or by data that is not a lock' : printable(`by ${owner} since ${since}`);
+/** Completes the phrase "the lock is held". */
+export function heldBy({ owner, since }: LockHolder): string {
+  return owner === null ? 'by another library, or by data that is not a lock' : printable(`by ${owner} since ${since}`);
+}
+
+function holderText(holder: LockHolder): string {
+  const { remainingMs, masters } = holder;
   const expiry = remainingMs === null ? 'never expires' : `expires in ${seconds(remainingMs)}`;
-  return `${who}, ${expiry}, on ${printable(masters.join(', '))}`;
+  return `${heldBy(holder)}, ${expiry}, on ${printable(masters.join(', '))}`;
 }
 
 /** The output of `release`. */
