@@ -210,11 +210,16 @@ export class RedlockCall {
       const kind = held?.lease.isValid() === true ? (await held.lease.release()).kind : null;
       if (kind === 'released') return true;
       const isForeign = held === undefined;
-      const wasHeld = await this.#retryWhileUnavailable(async () =>
-        this.#releaseByValue(await this.#openSession(), value, isForeign),
-      );
-      // If the first release was unconfirmed, it may be the reason why the second one found nothing.
-      return wasHeld || kind === 'unconfirmed' || null;
+      // An unconfirmed release may have run, so it may be the reason why a later one finds nothing.
+      let mayHaveRun = kind === 'unconfirmed';
+      const wasHeld = await this.#retryWhileUnavailable(async () => {
+        const session = await this.#openSession();
+        return this.#releaseByValue(session, value, isForeign).catch((error: unknown) => {
+          mayHaveRun = true;
+          throw error;
+        });
+      });
+      return wasHeld || mayHaveRun || null;
     });
   }
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
-import Redlock, { ExecutionError } from '../../../lib/redlock';
+import Redlock, { ExecutionError, Lock } from '../../../lib/redlock';
 import type { Master } from '../../support/Master';
 import { startMasters } from '../../support/masters';
 import { RedisServer } from '../../support/RedisServer';
@@ -90,6 +90,20 @@ describe('A Redlock whose only server stalls', () => {
 
     expect(await client.mget('a', 'b', 'c')).to.eql([extended.value, null, lock.value]);
   });
+
+  for (const [stallMs, description] of [
+    [STALL_MS, 'a stall'],
+    [6_000, 'a stall that makes it drop its connection'],
+  ] as const) {
+    it(`releases a lock that was rebuilt from its value during ${description}`, async () => {
+      const redlock = new Redlock([client], { ...ONCE, options: { logger: { warn: () => {} } } });
+      const { value, expiration } = await redlock.acquire(['a'], LONG);
+      await stall(stallMs);
+      await new Lock(redlock, ['a'], value, [], expiration).release();
+
+      expect(await client.get('a')).to.equal(null);
+    });
+  }
 
   it('keeps its retries for a lock that is still held after the stall', async () => {
     const redlock = new Redlock([client], { retryCount: 10, retryDelay: 100, retryJitter: 0 });
