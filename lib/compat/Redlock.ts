@@ -153,9 +153,10 @@ export class Redlock extends (EventEmitter as new () => RedlockEvents) {
    *   available after the last retry (by default after about 2 s)
    */
   async release(lock: RedlockLock, settings?: Partial<RedlockSettings>): Promise<ExecutionResult> {
+    const { expiration } = lock;
     lock.expiration = 0;
     const call = this.#createCall(lock.resources, settings);
-    await call.release(heldLocks.get(lock), lock.value);
+    await call.release(heldLocks.get(lock), lock.value, expiration);
     return { attempts: call.attempts.entries };
   }
 

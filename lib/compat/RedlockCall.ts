@@ -204,22 +204,27 @@ export class RedlockCall {
     );
   }
 
-  /** @param held undefined if the lock was rebuilt from its value */
-  async release(held: HeldResources | undefined, value: string): Promise<void> {
+  /**
+   * @param held undefined if the lock was rebuilt from its value
+   * @param expiration the lock's `expiration`, which is the only evidence that a rebuilt lock is still valid
+   */
+  async release(held: HeldResources | undefined, value: string, expiration: number): Promise<void> {
     await this.#run(async () => {
       const kind = held?.lease.isValid() === true ? (await held.lease.release()).kind : null;
       if (kind === 'released') return true;
       const isForeign = held === undefined;
-      // An unconfirmed release may have run, so it may be the reason why a later one finds nothing.
-      let mayHaveRun = kind === 'unconfirmed';
+      const isValidForeign = isForeign && expiration > Date.now();
+      // An unconfirmed release of a valid lock may be the reason why a later one finds nothing. A lock that had already
+      // ended gets no such benefit of the doubt, because this error is how `using` tells its caller of the loss.
+      let mayHaveReleased = kind === 'unconfirmed';
       const wasHeld = await this.#retryWhileUnavailable(async () => {
         const session = await this.#openSession();
         return this.#releaseByValue(session, value, isForeign).catch((error: unknown) => {
-          mayHaveRun = true;
+          mayHaveReleased ||= isValidForeign;
           throw error;
         });
       });
-      return wasHeld || mayHaveRun || null;
+      return wasHeld || mayHaveReleased || null;
     });
   }
 

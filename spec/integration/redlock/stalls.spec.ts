@@ -105,6 +105,17 @@ describe('A Redlock whose only server stalls', () => {
     });
   }
 
+  it('reports locks that had expired before a stall interrupted their release', async () => {
+    const redlock = new Redlock([client], { ...ONCE, options: { logger: { warn: () => {} } } });
+    const [own, other] = [await redlock.acquire(['a'], 1_000), await redlock.acquire(['b'], 1_000)];
+    const rebuilt = new Lock(redlock, ['b'], other.value, [], other.expiration);
+    await sleep(1_100);
+    await stall(6_000);
+    const outcomes = await Promise.all([own, rebuilt].map((lock) => lock.release().catch((error: unknown) => error)));
+
+    expect(outcomes.map((outcome) => outcome instanceof ExecutionError)).to.eql([true, true]);
+  });
+
   it('keeps its retries for a lock that is still held after the stall', async () => {
     const redlock = new Redlock([client], { retryCount: 10, retryDelay: 100, retryJitter: 0 });
     const held = await redlock.acquire(['a'], LONG);
@@ -135,6 +146,18 @@ describe('A Redlock whose only server stalls', () => {
       const result = await new Redlock([client], ONCE).using(['a'], 2_000, () => stall().then(() => 'paid'));
 
       expect(result).to.equal('paid');
+    });
+
+    it('throws if the lock had expired before the routine ended', async () => {
+      const redlock = new Redlock([client], { ...ONCE, options: { logger: { warn: () => {} } } });
+      const using = redlock.using(['a'], 1_000, async () => {
+        // Blocking the event loop prevents the renewal.
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100);
+        await stall(6_000);
+        return 'paid';
+      });
+
+      expect(await using.catch((error: unknown) => error)).to.be.instanceOf(ExecutionError);
     });
 
     it('throws the error of the routine rather than that of the release', async () => {
