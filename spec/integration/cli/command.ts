@@ -46,7 +46,8 @@ export function useCommand(
     }
   });
   return (args, connections = uris(), program = REDLOCK) => {
-    const env = { ...process.env, REDLOCK_CONNECTIONS: connections, NODE_NO_WARNINGS: '1' };
+    // Under `nohup npm test`, the inherited `_` would tell every command that `nohup` has started it.
+    const env = { ...process.env, _: undefined, REDLOCK_CONNECTIONS: connections, NODE_NO_WARNINGS: '1' };
     const [file = '', ...before] = program;
     const child = spawn(file, [...before, ...args], { env, stdio: ['ignore', 'pipe', 'pipe'] });
     const unhook = onProcessExit(() => child.kill('SIGKILL'));
