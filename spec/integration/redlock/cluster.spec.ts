@@ -255,9 +255,11 @@ describe('Redlock on a Redis Cluster, next to hosts that run the redlock package
     await Promise.all(cluster.nodes.map((node) => node.server.pause()));
     const resumed = sleep(2_500).then(() => Promise.all(cluster.nodes.map((node) => node.server.resume())));
     const calls = Promise.all([newHost.acquire(['stalled'], LONG), extended.extend(LONG)]);
-    const [lock] = await calls.finally(() => resumed);
+    const [lock, renewed] = await calls.finally(() => resumed);
 
     expect(await redis.get('stalled')).to.equal(lock.value);
+    // A lock whose extension has failed once is polled until it expires, which would disturb the fake timers of later specs.
+    await renewed.release();
   });
 
   describe('when redlock itself could not lock', () => {

@@ -43,12 +43,17 @@ describe('A Redlock whose only server stalls', () => {
     redlock.on('error', (error) => problems.push(error));
     const [extended, released] = [await redlock.acquire(['a'], LONG / 2), await redlock.acquire(['b'], LONG)];
     await stall();
-    const [short] = await Promise.all([redlock.acquire(['c'], 1_000), extended.extend(LONG), released.release()]);
+    const [short, renewed] = await Promise.all([
+      redlock.acquire(['c'], 1_000),
+      extended.extend(LONG),
+      released.release(),
+    ]);
 
     expect(await client.mget('a', 'b', 'c')).to.eql([extended.value, null, short.value]);
     expect(await client.pttl('a')).to.be.above(LONG / 2);
     expect(short.attempts).to.have.lengthOf(1);
     expect(problems).to.eql([]);
+    await renewed.release();
   });
 
   it('waits for the server in its first call', async () => {
@@ -86,9 +91,15 @@ describe('A Redlock whose only server stalls', () => {
     const redlock = new Redlock([client], { ...ONCE, options: { logger: { warn: () => {} } } });
     const [extended, released] = [await redlock.acquire(['a'], LONG), await redlock.acquire(['b'], LONG)];
     await stall(6_000);
-    const [lock] = await Promise.all([redlock.acquire(['c'], LONG), extended.extend(LONG), released.release()]);
+    const [lock, renewed] = await Promise.all([
+      redlock.acquire(['c'], LONG),
+      extended.extend(LONG),
+      released.release(),
+    ]);
 
     expect(await client.mget('a', 'b', 'c')).to.eql([extended.value, null, lock.value]);
+    // A lock whose extension has failed once is polled until it expires, which would disturb the fake timers of later specs.
+    await renewed.release();
   });
 
   for (const [stallMs, description] of [
