@@ -214,8 +214,8 @@ export class RedlockCall {
       if (kind === 'released') return true;
       const isForeign = held === undefined;
       const isValidForeign = isForeign && expiration > Date.now();
-      // An unconfirmed release of a valid lock may be the reason why a later one finds nothing. A lock that had already
-      // ended gets no such benefit of the doubt, because this error is how `using` tells its caller of the loss.
+      // A release whose reply was lost may have deleted the key, so a retry that finds nothing counts as a success. That does
+      // not apply to a lock that had already expired: `using` relies on the failed release to report that its lock was lost.
       let mayHaveReleased = kind === 'unconfirmed';
       const wasHeld = await this.#retryWhileUnavailable(async () => {
         const session = await this.#openSession();

@@ -21,7 +21,7 @@ export class Incarnations {
     return this.masters[index]?.incarnationCount === this.#counts[index];
   }
 
-  /** Whether all votes count, as they usually do. Each reply to a release asks this, so it allocates nothing. */
+  /** Whether all votes count, as they usually do. This runs for every reply to a release, so it avoids a callback. */
   get areAllCurrent(): boolean {
     for (let index = 0; index < this.#counts.length; index += 1) if (!this.isCurrent(index)) return false;
     return true;

@@ -101,9 +101,10 @@ export interface ScriptRequest {
   readonly isWanted: (mayHaveRun: boolean) => boolean;
 }
 
-/** One try of a request. */
+/** One sending of a script. It keeps what is needed to send the script again after an error reply, such as NOSCRIPT. */
 interface Try {
   readonly request: ScriptRequest;
+  /** Whether the script was sent with EVALSHA rather than EVAL. */
   readonly useSha: boolean;
   /** Whether the script compares the replication id, so that its success renews the trust in the server. */
   readonly isVerifying: boolean;

@@ -97,9 +97,9 @@ export class Deadlines {
    * Starts the timeout of a command.
    *
    * @param giveUp called if the command becomes overdue
-   * @returns whether the connection was idle until now, which means that it has worked, but has not been used lately. It
-   *   may then have been dropped without notice. A recent reply proves nothing, because it may have waited in the socket's
-   *   buffer while this process was frozen
+   * @returns whether the connection had worked before and was idle until this command, so that a firewall may have dropped
+   *   it without notice. Idleness counts from the last command and not from the last reply, because that reply may have
+   *   waited in the socket's buffer while this process was frozen
    */
   onSent(giveUp: GiveUp | null = null): boolean {
     const nowMs = performance.now();
