@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { bundleOf } from '../fault/upgrade/releasedVersions';
+import { bundleOf } from '../upgrades/releasedVersions';
 import { bundle } from '../support/typescript';
 
 /**

@@ -1,0 +1,83 @@
+import { expect } from 'chai';
+import { useFakeTimers, type SinonFakeTimers } from 'sinon';
+import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
+import { type MasterErrorKind, MasterError } from '../../../lib/master/errors';
+import type { Master } from '../../../lib/master/Master';
+import type { MasterState } from '../../../lib/master/MasterState';
+import { Rediscovery } from '../../../lib/master/topology/Rediscovery';
+
+const endpoint = (address: string): MasterEndpoint => ({ address }) as MasterEndpoint;
+
+/** A master that is ready, unless `errors` has an entry for its current address. */
+class FakeMaster {
+  constructor(
+    public address: string,
+    private readonly errors: Readonly<Record<string, MasterErrorKind>> = {},
+  ) {}
+
+  get state(): MasterState {
+    const kind = this.errors[this.address];
+    if (kind === undefined) return { kind: 'ready' };
+    return { kind: 'unavailable', error: new MasterError(this.address, kind, 'is unavailable') };
+  }
+
+  updateEndpoint({ address }: MasterEndpoint): void {
+    this.address = address;
+  }
+}
+
+describe('Rediscovery', () => {
+  let time: SinonFakeTimers;
+  let rediscovery: Rediscovery | undefined;
+  beforeEach(() => (time = useFakeTimers()));
+  afterEach(() => {
+    rediscovery?.close();
+    time.restore();
+  });
+
+  /**
+   * Runs rediscovery for a minute. Returns the masters' addresses, and the changed master counts that were reported.
+   */
+  const rediscover = async (masters: readonly FakeMaster[], ...discovered: readonly string[]) => {
+    const lengths: number[] = [];
+    const owner = {
+      masters: masters as unknown as readonly Master[],
+      onMasterCountChange: (size: number) => lengths.push(size),
+      onMastersReplaced: () => {},
+    };
+    rediscovery = new Rediscovery(owner, async () => discovered.map(endpoint));
+    rediscovery.update();
+    await time.tickAsync(60_000);
+    return { addresses: masters.map(({ address }) => address), lengths: [...new Set(lengths)] };
+  };
+
+  it('replaces only the master that is unavailable', async () => {
+    const masters = [new FakeMaster('a'), new FakeMaster('b'), new FakeMaster('c', { c: 'unreachable' })];
+    expect(await rediscover(masters, 'd', 'b', 'e')).to.deep.equal({ addresses: ['a', 'b', 'd'], lengths: [] });
+  });
+
+  it('tries one address after another if they turn out to be aliases of other masters', async () => {
+    const unavailable = new FakeMaster('c', { c: 'unreachable', '1': 'duplicate', '2': 'duplicate' });
+    const masters = [new FakeMaster('a'), new FakeMaster('b'), unavailable];
+    expect(await rediscover(masters, '1', '2', '3')).to.deep.equal({ addresses: ['a', 'b', '3'], lengths: [] });
+  });
+
+  it('resumes after fake timers were restored', async () => {
+    const unavailable = new FakeMaster('a', { a: 'unreachable' });
+    const masters = [unavailable] as unknown as readonly Master[];
+    const owner = { masters, onMasterCountChange: () => {}, onMastersReplaced: () => {} };
+    rediscovery = new Rediscovery(owner, async () => ['b'].map(endpoint));
+    rediscovery.update();
+    time.restore();
+    time = useFakeTimers();
+    rediscovery.update();
+    await time.tickAsync(60_000);
+
+    expect(unavailable.address).to.equal('b');
+  });
+
+  it('reports a change in the number of masters', async () => {
+    const masters = [new FakeMaster('a'), new FakeMaster('b', { b: 'timeout' })];
+    expect(await rediscover(masters, 'a', 'b', 'c')).to.deep.equal({ addresses: ['a', 'b'], lengths: [3] });
+  });
+});

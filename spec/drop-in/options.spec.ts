@@ -1,0 +1,68 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect } from 'chai';
+import { Redis } from 'ioredis';
+import Redlock from '../../lib/redlock';
+import type { Master } from '../support/Master';
+import { startMasters } from '../support/masters';
+
+const LONG = 60_000;
+
+describe('The options of a Redlock', () => {
+  let server: Master;
+  let client: Redis;
+
+  /** Options often come from environment variables, which the types do not allow for. */
+  const create = (options: object, settings = {}): Redlock => new Redlock([client], { ...settings, options });
+
+  before(async () => {
+    [server] = (await startMasters(1)) as [Master];
+  });
+  beforeEach(async () => {
+    client = new Redis({ host: server.host, port: server.port });
+    await client.flushall();
+  });
+  afterEach(() => (client.status === 'end' ? undefined : new Redlock([client]).quit()));
+  after(() => server.stop());
+
+  it('supply the defaults of the settings, under every name that RedisLock accepts', () => {
+    for (const options of [
+      { retries: 2, retry_timeout: 30, retry_jitter: 4, drift_factor: 0.05 },
+      { retryCount: '2', retryDelay: ' 30 ', retryJitter: '4', driftFactor: '.05' },
+      { retry_count: 2, retry_delay: 30, retry_jitter: 4, drift_factor: 0.05 },
+    ]) {
+      expect(create(options).settings).to.include({ retryCount: 2, retryDelay: 30, retryJitter: 4, driftFactor: 0.05 });
+      expect(create(options, { retryCount: 7 }).settings).to.include({ retryCount: 7, retryDelay: 30 });
+    }
+  });
+
+  for (const blank of ['', ' ']) {
+    describe(`count as not set if they are "${blank}", so that`, () => {
+      it('the settings have their defaults', () => {
+        const options = { retries: blank, retry_timeout: blank, retry_jitter: blank, drift_factor: blank };
+
+        expect(create(options).settings).to.eql(create({}).settings);
+      });
+
+      it('a call waits for a stalled server, and keeps its connection', async () => {
+        const warnings: string[] = [];
+        const logger = { warn: (message: string) => void warnings.push(message) };
+        const redlock = create({ node_timeout: blank, outage_timeout: blank, logger }, { retryCount: 0 });
+        await redlock.acquire(['warm-up'], LONG);
+        await server.pause();
+        const [lock] = await Promise.all([redlock.acquire(['a'], LONG), sleep(800).then(() => server.resume())]);
+
+        expect(await client.get('a')).to.equal(lock.value);
+        expect(warnings).to.eql([]);
+      });
+
+      it('a lock outlasts its clients', async () => {
+        const redlock = create({ release_on_close: blank });
+        const lock = await redlock.acquire(['a'], LONG);
+        await redlock.quit();
+        client = client.duplicate();
+
+        expect(await client.get('a')).to.equal(lock.value);
+      });
+    });
+  }
+});

@@ -1,5 +1,0 @@
-/** Runs the specs of a flight's callback against memory://. */
-
-import { describeInMemory } from './inMemory';
-
-describeInMemory('lock/flight-callback.spec.ts');

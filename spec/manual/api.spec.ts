@@ -1,0 +1,56 @@
+import { join } from 'node:path';
+import { expect } from 'chai';
+import ts from 'typescript';
+import * as library from '../../lib';
+import { codeIn, PAGES, ROOT, tableOf } from './pages';
+
+const PAGE = PAGES.find(({ file }) => file === 'docs/api.md')?.text ?? '';
+
+describe('The API reference', function () {
+  this.timeout(120_000);
+  let checker: ts.TypeChecker;
+  let exported: readonly ts.Symbol[];
+
+  before('read the exported types', () => {
+    const entry = join(ROOT, 'lib', 'index.ts');
+    const program = ts.createProgram([entry], { target: ts.ScriptTarget.ESNext, module: ts.ModuleKind.NodeNext });
+    checker = program.getTypeChecker();
+    const source = program.getSourceFile(entry) ?? expect.fail('the entry point is missing');
+    exported = checker.getExportsOfModule(checker.getSymbolAtLocation(source) ?? expect.fail('nothing is exported'));
+  });
+
+  /** The names of the members of an exported class or interface that users can see. */
+  function publicMembersOf(typeName: string): readonly string[] {
+    const alias = exported.find(({ name }) => name === typeName) ?? expect.fail(`${typeName} is not exported`);
+    const isPublic = (member: ts.Symbol): boolean =>
+      /^[a-z]/.test(member.name) &&
+      !member.getJsDocTags().some(({ name }) => name === 'internal') &&
+      (member.declarations ?? []).every(
+        (declaration) =>
+          (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.NonPublicAccessibilityModifier) === 0,
+      );
+    const members = checker.getDeclaredTypeOfSymbol(checker.getAliasedSymbol(alias)).getProperties();
+    return members.filter(isPublic).map(({ name }) => name);
+  }
+
+  for (const [typeName, variable] of Object.entries({ RedisLock: 'lock', Locker: 'locker', Lease: 'lease' })) {
+    it(`describes exactly the public members of ${typeName}`, () => {
+      // A member is described in a section of its own or in a table row.
+      const entries = PAGE.matchAll(new RegExp(`^(?:###|\\|) \`${variable}\\.(\\w+)`, 'gm'));
+
+      expect([...entries].map(([, name]) => name)).to.have.members([...publicMembersOf(typeName)]);
+    });
+  }
+
+  it('lists exactly the options of a mutex', () => {
+    const rows = tableOf([{ file: 'docs/api.md', text: PAGE }], 'Option', 'Default', 'Effect');
+
+    expect(rows.flatMap((row) => codeIn(row['Option'] ?? ''))).to.have.members([...publicMembersOf('MutexOptions')]);
+  });
+
+  it('mentions every exported value', () => {
+    const isMentioned = (name: string): boolean => new RegExp(`\`${name}\\b`).test(PAGE);
+
+    expect(Object.keys(library).filter((name) => !isMentioned(name))).to.deep.equal([]);
+  });
+});

@@ -1,0 +1,23 @@
+import { expect } from 'chai';
+import { useSlowRecoveries } from '../support/slowRecoveries';
+import { credentialFailures } from './credentials';
+import { outages } from './outages';
+import { pageAt, tableOf } from './pages';
+import { restarts } from './restarts';
+import { useFailureSetup } from './failureSetup';
+
+const ROWS = ['docs/guarantees.md', 'docs/failures.md']
+  .flatMap((file) => tableOf([pageAt(file)], 'Masters', 'New locks', 'Held locks', 'Back to normal'))
+  .map((row) => row['Masters'] ?? '');
+
+describe('The documented effects of Redis failures', () => {
+  const setup = useFailureSetup();
+  useSlowRecoveries();
+  const tests = { ...outages(setup), ...restarts(setup), ...credentialFailures(setup) };
+
+  it('have a test for each row of the tables in guarantees.md and failures.md', () => {
+    expect(Object.keys(tests)).to.include.members(ROWS);
+  });
+
+  for (const [name, test] of Object.entries(tests)) it(name, test);
+});

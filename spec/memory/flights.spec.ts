@@ -1,0 +1,5 @@
+/** Runs the specs of a flight's callback against memory://. */
+
+import { describeInMemory } from './inMemory';
+
+describeInMemory('flights/flight-callback.spec.ts');

@@ -1,0 +1,99 @@
+import { expect } from 'chai';
+import { ConfigException, ConnectionException } from 'pip-services4-commons-node';
+import type { RedisLock } from '../../lib';
+import { ASSIGN_RUN_ID } from '../../lib/master/connection/Handshake';
+import { GUARD_KEY } from '../../lib/protocol/constants';
+import { addressesOf, LONG, thrownBy, useLocks, collectWarnings } from '../support/locks';
+import { RedisServer } from '../support/RedisServer';
+import { useSlowRecoveries } from '../support/slowRecoveries';
+import { until } from '../support/until';
+
+/** Commands can be disabled with `rename-command`, and hosted services often disable some. */
+describe('A server without one of the Redis commands', () => {
+  const locks = useLocks();
+  useSlowRecoveries();
+  const servers: RedisServer[] = [];
+  let warnings: string[] = [];
+  afterEach(async () => {
+    warnings = [];
+    await Promise.all(servers.splice(0).map((server) => server.stop()));
+  });
+
+  async function without(...commands: readonly string[]): Promise<RedisServer> {
+    const server = await RedisServer.start({ args: commands.flatMap((name) => ['--rename-command', name, '']) });
+    servers.push(server);
+    return server;
+  }
+  const create = (connections: readonly object[], options: object = {}): RedisLock => {
+    const references = collectWarnings(warnings);
+    return locks.create({ connections, options: { connect_timeout: LONG, ...options } }, references);
+  };
+
+  for (const [command, consequence] of [
+    ['INFO', 'cannot detect a restart from an old snapshot'],
+    ['CLIENT', 'can leave a key locked until its TTL expires'],
+    ['EVALSHA', 'each script is sent in full'],
+    ['SCRIPT', null],
+  ] as const) {
+    it(`is used without ${command}, with ${consequence === null ? 'no' : 'one'} warning`, async () => {
+      const lock = create(addressesOf([await without(command)]));
+      await lock.open('123');
+      const lease = await lock.acquireLease('123', 'key', LONG, { fencing: true });
+      await lease.extend(LONG);
+      expect(await lock.tryAcquireLock('123', 'key', LONG)).to.equal(false);
+      expect((await lease.release()).kind).to.equal('released');
+
+      expect(warnings.filter((warning) => warning.includes('does not allow'))).to.have.length(
+        consequence === null ? 0 : 1,
+      );
+      if (consequence !== null) expect(warnings[0]).to.include(consequence);
+    });
+  }
+
+  for (const command of ['EVAL', 'TIME', 'HMGET', 'PTTL', 'SET']) {
+    it(`is refused without ${command}, and the error names the command`, async () => {
+      const lock = create(addressesOf([await without(command)]));
+      const { message } = await thrownBy(lock.open('123'), ConnectionException, 'NO_QUORUM');
+
+      expect(message).to.include(`unknown-command (the server does not support ${command}, `);
+    });
+  }
+
+  describe('that cannot report its run id', () => {
+    it('is distinguished from other servers that cannot report theirs', async () => {
+      const lock = create(addressesOf([await without('INFO'), await without('INFO'), await without()]));
+      await lock.open('123');
+      await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
+      expect(await lock.tryAcquireLock('123', 'key', LONG)).to.equal(true);
+    });
+
+    it('is recognized when two addresses lead to it', async () => {
+      const { port } = await without('INFO');
+      const lock = create([
+        { host: '127.0.0.1', port },
+        { host: 'localhost', port },
+      ]);
+      await thrownBy(lock.open('123'), ConfigException, 'DUPLICATE_MASTER');
+    });
+
+    it('has no vote after an empty restart until it has recovered', async () => {
+      const nameless = await without('INFO');
+      const lock = create(addressesOf([nameless, await without(), await without()]));
+      await lock.open('123');
+      await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
+      await nameless.restartEmpty();
+      await until(() => lock.getStatus().masters[0]?.state === 'recovering', 'the master is recovering');
+      await until(() => lock.getStatus().masters[0]?.state === 'ready', 'the master is ready');
+    });
+
+    it('keeps its identity while it runs, and gets a new one when its start time changes', async () => {
+      const server = await without();
+      const assignRunId = (name: string, uptimeS: number): Promise<unknown> =>
+        server.command('EVAL', ASSIGN_RUN_ID.source, 1, GUARD_KEY, name, uptimeS);
+      expect(await assignRunId('one', 100)).to.equal('one');
+      expect(await assignRunId('two', 100)).to.equal('one');
+      expect(await assignRunId('three', 10)).to.equal('three');
+      expect(await assignRunId('four', 10)).to.equal('three');
+    });
+  });
+});

@@ -1,0 +1,100 @@
+import { expect } from 'chai';
+import { createSandbox } from 'sinon';
+import type { RedisLock } from '../../lib';
+import { GUARD_KEY } from '../../lib/protocol/constants';
+import { Master } from '../../lib/master/Master';
+import { WRITE_FENCING_TOKEN } from '../../lib/protocol/fencing';
+import { addressesOf, collectWarnings, GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
+import { RedisServer } from '../support/RedisServer';
+import { TcpProxy } from '../support/TcpProxy';
+import { until } from '../support/until';
+
+const PERSISTING = ['--appendonly', 'yes', '--appendfsync', 'always'];
+
+describe('Masters with options.durable', function () {
+  this.timeout(300_000);
+
+  const locks = useLocks();
+  let servers: readonly RedisServer[] = [];
+  afterEach(() => Promise.all(servers.map((server) => server.stop())));
+
+  const open = async (args: readonly string[], warnings: string[]): Promise<RedisLock> => {
+    servers = await Promise.all([0, 1, 2].map(() => RedisServer.start({ args })));
+    const config = { connections: addressesOf(servers), options: { ...GENEROUS_TIMEOUTS, durable: true } };
+    const lock = await locks.open(config, collectWarnings(warnings));
+    await waitUntilReady(lock);
+    return lock;
+  };
+  const waitUntilReady = (lock: RedisLock): Promise<void> =>
+    until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
+  const waitForOutageWarnings = (warnings: readonly string[], count: number): Promise<void> =>
+    until(
+      () => warnings.filter((warning) => warning.includes('unreachable')).length === count,
+      'the master is reported as unreachable',
+    );
+
+  it('vote as soon as they are back, and still have the held locks', async () => {
+    const warnings: string[] = [];
+    const lock = await open(PERSISTING, warnings);
+    await lock.acquireLock('123', 'key', LONG);
+    for (const [index, server] of servers.entries()) {
+      // An outage is only reported once an attempt to reconnect has failed, so the server stays down until then.
+      await server.kill();
+      await waitForOutageWarnings(warnings, index + 1);
+      await server.start();
+      await waitUntilReady(lock);
+    }
+    const other = await locks.open({ connections: addressesOf(servers), options: GENEROUS_TIMEOUTS });
+
+    expect(await other.tryAcquireLock('123', 'key', LONG)).to.equal(false);
+    expect(warnings.filter((warning) => /recovering|quarantined/.test(warning))).to.deep.equal([]);
+  });
+
+  it('accept a fencing token whose write was lost with the connection when they restarted', async () => {
+    const server = await RedisServer.start({ args: PERSISTING });
+    const proxy = await TcpProxy.start(server.port);
+    servers = [server];
+    const lock = await locks.open({
+      connections: addressesOf([proxy]),
+      options: { ...GENEROUS_TIMEOUTS, durable: true },
+    });
+    // This is higher than the client's proposal, so the client needs a second round to write its fencing token.
+    await server.command('HSET', GUARD_KEY, 'highest', (Date.now() + LONG) * 1000);
+    const replies: unknown[] = [];
+    const sandbox = createSandbox();
+    const run = sandbox.stub(Master.prototype, 'run').callThrough();
+    run.withArgs(WRITE_FENCING_TOKEN.sha).callsFake(async function (this: Master, ...args) {
+      proxy.halfOpen();
+      const reply = run.wrappedMethod.apply(this, args);
+      await server.restart();
+      proxy.cut();
+      replies.push(await reply);
+      return reply;
+    });
+    try {
+      // The restart may take longer than the round limit, so the acquire itself may fail.
+      await lock.tryAcquireLease('123', 'key', LONG, { fencing: true }).catch(() => {});
+    } finally {
+      sandbox.restore();
+      await proxy.close();
+    }
+
+    expect(replies).to.deep.equal([['accepted']]);
+  });
+
+  it('recover from the others when they restart without their data', async () => {
+    const warnings: string[] = [];
+    const lock = await open(PERSISTING, warnings);
+    await servers[0]?.restartEmpty();
+    await until(() => warnings.some((warning) => warning.includes('recovering')), 'the data loss is reported');
+    await waitUntilReady(lock);
+  });
+
+  it('cause a warning when they do not persist their data', async () => {
+    const warnings: string[] = [];
+    await open([], warnings);
+
+    expect(warnings).to.have.length(3);
+    expect(warnings[0]).to.match(/^options\.durable is ignored for Redis master .*, because appendonly is off/);
+  });
+});

@@ -1,0 +1,144 @@
+import { expect } from 'chai';
+import type { RedisLock } from '../../lib';
+import { GUARD_KEY } from '../../lib/protocol/constants';
+import * as codec from '../../lib/protocol/guardRecord';
+import { tokenFactory } from '../../lib/protocol/token';
+import { admissionOf, guardStateOf, incarnationOf } from '../support/guardRecords';
+import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
+import type { RedisServer } from '../support/RedisServer';
+import { TcpSwitch } from '../support/TcpSwitch';
+import { until } from '../support/until';
+import {
+  acquireWithout,
+  attempt,
+  isReady,
+  letTimePass,
+  pickFrom,
+  serverAt,
+  settled,
+  useServers,
+} from '../recovery/setup';
+import { bundleOf, releasedVersion } from './releasedVersions';
+
+type Version = 'released' | 'current';
+
+// Both versions have the same membership id, so they share their entries, ballots and copy claims.
+describe('Processes of this version and of commit 484aa85d on one membership', function () {
+  this.timeout(300_000);
+
+  const locks = useLocks();
+  const servers = useServers(4, ['--appendonly', 'yes']);
+  const pick = pickFrom(servers);
+  const releasedLocks: RedisLock[] = [];
+  /** Stands for the DNS name of the first master. */
+  let name: TcpSwitch;
+  beforeEach(async () => {
+    name = await TcpSwitch.start(serverAt(servers, 0).port);
+  });
+  afterEach(async () => {
+    await Promise.all(releasedLocks.splice(0).map((lock) => lock.close(null)));
+    await name.close();
+  });
+
+  const open = async (version: Version): Promise<RedisLock> => {
+    const connections = addressesOf([name, ...pick(1, 2)]);
+    const config = { connections, options: { ...GENEROUS_TIMEOUTS, release_on_close: false } };
+    const lock = version === 'current' ? locks.create(config) : new (releasedVersion('484aa85d').RedisLock)(config);
+    if (version === 'released') releasedLocks.push(lock);
+    await lock.open(null);
+    await settled(lock);
+    return lock;
+  };
+  const untilRestored = async (server: RedisServer, ...instances: readonly RedisLock[]): Promise<void> => {
+    await until(async () => (await admissionOf(server)) === 'admitted', 'the server is admitted');
+    await until(() => instances.every(isReady), 'all masters are ready');
+  };
+
+  for (const [first, second] of [
+    ['released', 'current'],
+    ['current', 'released'],
+  ] as const) {
+    it(`exclude each other when the ${second} version restores a lock of the ${first} one after a restart`, async () => {
+      const holder = await open(first);
+      await acquireWithout(holder, pick(2), 'job');
+      await holder.close(null);
+      await serverAt(servers, 0).restartEmpty();
+      const other = await open(second);
+
+      expect(isReady(other)).to.equal(true);
+      expect(await attempt(other, 'job')).to.equal(false);
+      expect(await attempt(other, 'free')).to.equal(true);
+      expect(await attempt(await open(first), 'free')).to.equal(false);
+    });
+
+    it(`exclude each other when the ${second} version follows a name while the ${first} one stays behind`, async () => {
+      const behind = await open(first);
+      await acquireWithout(behind, pick(2), 'before');
+      name.redirectTo(serverAt(servers, 3).port);
+      const ahead = await open(second);
+      await untilRestored(serverAt(servers, 3), ahead);
+
+      expect(await attempt(ahead, 'before')).to.equal(false);
+      await acquireWithout(ahead, pick(1), 'after');
+      // The previous server and the second master are both free, and would be a quorum without the note.
+      expect(await attempt(behind, 'after')).to.not.equal(true);
+      await until(async () => (await attempt(behind, crypto.randomUUID())) === true, 'both versions get locks');
+    });
+
+    it(`keep a quarantine that the ${first} version has started`, async () => {
+      const holder = await open(first);
+      await holder.acquireLease(null, 'job', LONG);
+      await Promise.all(pick(0, 1, 2).map((server) => server.restartEmpty()));
+      const isKnown = async (server: RedisServer) => (await guardStateOf(server))?.origin === 'data-loss';
+      await until(async () => (await Promise.all(pick(0, 1, 2).map(isKnown))).every(Boolean), 'the loss is recorded');
+
+      expect(await attempt(await open(second), 'job')).to.equal('NO_QUORUM');
+    });
+  }
+
+  it('let this version copy to an empty master from idle ones that only the released version has used', async () => {
+    await (await open('released')).close(null);
+    const token = tokenFactory('somebody')();
+    for (const server of pick(0, 1, 2)) await server.command('SET', 'marker', token, 'PX', LONG);
+    await letTimePass(pick(0, 1, 2), 10 * LONG);
+    await serverAt(servers, 2).restartEmpty();
+    await open('current');
+
+    expect(await existsOnAll(pick(0, 1, 2), 'marker')).to.equal(true);
+  });
+
+  it("read each other's guard records, and keep the fields that only this version knows", async () => {
+    // eslint-disable-next-line @typescript-eslint/no-require-imports
+    const releasedCodec = require(bundleOf('484aa85d', 'protocol/guardRecord')) as typeof codec;
+    const stateText = async (server: RedisServer) => String(await server.command('HGET', GUARD_KEY, 'memory'));
+    const expectReadable = async (server: RedisServer): Promise<void> => {
+      const text = await stateText(server);
+      for (const { decodeGuardState, encodeGuardState } of [codec, releasedCodec]) {
+        const state = decodeGuardState(text) ?? expect.fail(`rejected: ${text}`);
+        expect(JSON.parse(encodeGuardState(state))).to.deep.equal(JSON.parse(text));
+      }
+    };
+    const [first, second] = [serverAt(servers, 0), serverAt(servers, 1)];
+    await (await open('released')).close(null);
+    await expectReadable(first);
+
+    await letTimePass(pick(0, 1, 2), 10 * LONG);
+    await Promise.all(pick(0, 1, 2).map((server) => server.restart()));
+    const current = await open('current');
+    expect(await stateText(first)).to.include('idleRestart');
+    await expectReadable(first);
+
+    await Promise.all([first, second].map((server) => server.restartEmpty()));
+    await until(async () => (await stateText(first)).includes('seenActive'), 'the quarantine has started');
+    await current.close(null);
+    await expectReadable(first);
+
+    const [incarnation, before] = [await incarnationOf(first), await stateText(first)];
+    await open('released');
+    await until(async () => (await stateText(first)) !== before, 'the released version has sent a heartbeat');
+    expect(await incarnationOf(first)).to.equal(incarnation);
+    expect(await stateText(first))
+      .to.include('seenActive')
+      .and.to.include('joinedMs');
+  });
+});

@@ -1,0 +1,138 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect } from 'chai';
+import ts from 'typescript';
+import { removeFolder } from '../support/removeFolder';
+import { type Commit, releasedVersion } from './releasedVersions';
+
+const ROOT = join(__dirname, '../..');
+
+/**
+ * Types that programs pass in. These must still accept every old value, whereas all other types must still provide
+ * every old member.
+ */
+const MAY_GROW =
+  /Options$|Config$|ConfigSource$|^(?:ErrorCode|LockError|ContextLike|LockKeys|Fenced|CancelSignal|LeaseHandover)$|^I[A-Z]|Provider$/;
+
+const TYPE_ARGUMENTS: Readonly<Record<string, string>> = { Fenced: '<{}>', LeaseFor: '<true>' };
+
+/**
+ * 481c692 is omitted. Its `extend` resolves with nothing, so its leases are not assignable to the current ones. No real
+ * program mixes the leases of two versions, but this comparison does for `campaign` and `oncePer`.
+ */
+const COMMITS: readonly Commit[] = ['02a1cab', '62f238e7'];
+
+const OPTIONS: ts.CompilerOptions = {
+  target: ts.ScriptTarget.ES2022,
+  lib: ['lib.es2023.d.ts', 'lib.esnext.disposable.d.ts'],
+  module: ts.ModuleKind.Node20,
+  moduleResolution: ts.ModuleResolutionKind.Node16,
+  strict: true,
+  exactOptionalPropertyTypes: true,
+  types: ['node'],
+  skipLibCheck: true,
+};
+
+/** Emits the declarations of a `lib` folder without private members, which would make any two classes incompatible. */
+function declare(lib: string, outDir: string): void {
+  const host = ts.createCompilerHost(OPTIONS);
+  const emitting = {
+    ...OPTIONS,
+    outDir,
+    rootDir: lib,
+    declaration: true,
+    emitDeclarationOnly: true,
+    stripInternal: true,
+  };
+  const program = ts.createProgram([join(lib, 'index.ts')], { ...emitting, noCheck: true }, host);
+  program.emit(undefined, (file, text) => {
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, text.replaceAll(/^\s*(?:#private|private .*);$/gm, ''));
+  });
+}
+
+/** The names of the types that a module exports. */
+function typesOf(index: string): readonly string[] {
+  const program = ts.createProgram([index], OPTIONS);
+  const checker = program.getTypeChecker();
+  const file = program.getSourceFile(index);
+  const module = file && checker.getSymbolAtLocation(file);
+  const symbols = module === undefined ? [] : checker.getExportsOfModule(module);
+  const isType = (symbol: ts.Symbol): boolean => (checker.getAliasedSymbol(symbol).flags & ts.SymbolFlags.Type) !== 0;
+  return symbols.filter(isType).map(({ name }) => name);
+}
+
+for (const commit of COMMITS) describeDeclarations(commit);
+
+function describeDeclarations(commit: Commit): void {
+  describe(`The declarations of commit ${commit}`, function () {
+    this.timeout(300_000);
+    let folder = '';
+
+    before(() => {
+      folder = mkdtempSync(join(tmpdir(), 'declarations-'));
+      symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
+      execFileSync('tar', ['-xzf', join(__dirname, `${commit}.tar.gz`), '-C', folder]);
+      declare(join(folder, 'lib'), join(folder, 'released'));
+      declare(join(ROOT, 'lib'), join(folder, 'current'));
+    });
+    after(() => removeFolder(folder));
+
+    /** Returns the compiler errors of a program that uses the current package in place of the released one. */
+    const breaksIn = (current: string): readonly string[] => {
+      const types = typesOf(join(folder, 'released', 'index.d.ts')).map((name) => {
+        const generic = TYPE_ARGUMENTS[name] ?? '';
+        const [from, to] = MAY_GROW.test(name) ? ['released', 'current'] : ['current', 'released'];
+        // Compare the keys separately, because a type that lacks an optional property would still be assignable.
+        const keys = `const key = (key: keyof released.${name}${generic}): keyof current.${name}${generic} => key;`;
+        return `{ ${keys} const type = (value: ${from}.${name}${generic}): ${to}.${name}${generic} => value; }`;
+      });
+      const values = Object.keys(releasedVersion(commit)).map(
+        (name) => `{ const value: typeof released.${name} = current.${name}; }`,
+      );
+      const program = join(folder, 'program.ts');
+      writeFileSync(
+        program,
+        [
+          `import * as released from './released/index';`,
+          `import * as current from '${current}';`,
+          ...types,
+          ...values,
+        ].join('\n'),
+      );
+      const compiled = ts.createProgram([program], { ...OPTIONS, noEmit: true });
+      return ts.getPreEmitDiagnostics(compiled).map(({ messageText, start = 0, file }) => {
+        const line = file?.text.slice(start).split('\n')[0] ?? '';
+        return `${line}: ${ts.flattenDiagnosticMessageText(messageText, ' ')}`;
+      });
+    };
+
+    it('remain compatible with all programs written against them', () => {
+      expect(breaksIn('./current/index')).to.deep.equal([]);
+    });
+
+    // The remaining specs show that the comparison can fail. One release is enough for that.
+    if (commit !== COMMITS.at(-1)) return;
+
+    const breaks: readonly (readonly [title: string, file: string, written: string, changed: string])[] = [
+      ['an export', 'index', 'ConfigParams }', 'ConfigParams as Params }'],
+      ['an option', 'api/options', 'drain?:', 'wait?:'],
+      ['a result', 'api/status', 'quorum: number', 'quorum: string'],
+      ['a method', 'api/RedisLock', 'tryAcquireLock(context: ContextLike,', 'tryAcquireLock('],
+    ];
+    for (const [title, file, written, changed] of breaks) {
+      it(`are reported as incompatible if ${title} changes`, () => {
+        const path = join(folder, 'current', `${file}.d.ts`);
+        const text = readFileSync(path, 'utf8');
+        expect(text).to.include(written);
+        writeFileSync(path, text.replace(written, changed));
+        const found = breaksIn('./current/index');
+        writeFileSync(path, text);
+
+        expect(found).not.to.deep.equal([]);
+      });
+    }
+  });
+}

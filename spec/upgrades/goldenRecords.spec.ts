@@ -1,0 +1,186 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import fc from 'fast-check';
+import {
+  decodeClaim,
+  decodeFormat1,
+  decodeGuardState,
+  encodeClaim,
+  encodeGuardState,
+  type MembershipEntry,
+  type GuardState,
+} from '../../lib/protocol/guardRecord';
+import { type Commit, bundleOf } from './releasedVersions';
+import type { GoldenRecord } from './writeGoldenRecords';
+
+type Json = Record<string, unknown>;
+
+const goldenRecords = (commit: Commit): readonly GoldenRecord[] =>
+  JSON.parse(readFileSync(join(__dirname, 'golden', `${commit}.json`), 'utf8')) as GoldenRecord[];
+
+const goldenStates = (commit: Commit): readonly string[] =>
+  goldenRecords(commit).flatMap(({ fields }) => fields['memory'] ?? []);
+
+const decode = (text: string): GuardState => decodeGuardState(text) ?? expect.fail(`rejected: ${text}`);
+
+/** What 62f238e7 stores after it has read this guard state and changed nothing; null if it rejects the state. */
+function rewriteByRelease(text: string): string | null {
+  // eslint-disable-next-line @typescript-eslint/no-require-imports
+  const release = require(bundleOf('62f238e7', 'protocol/record')) as { memoryIn(text: string): unknown };
+  const state = release.memoryIn(text);
+  return state === null ? null : JSON.stringify(state);
+}
+
+/** Returns each object within a JSON value, including the value itself. */
+function objectsIn(json: unknown): Json[] {
+  if (typeof json !== 'object' || json === null || Array.isArray(json)) return [];
+  return [json as Json, ...Object.values(json).flatMap(objectsIn)];
+}
+
+describe('The guard record codec', function () {
+  this.timeout(60_000);
+
+  it('re-encodes each guard state of 62f238e7 to the same bytes as that release does', () => {
+    expect(goldenStates('62f238e7')).to.have.length.above(5);
+    for (const text of goldenStates('62f238e7'))
+      expect(encodeGuardState(decode(text))).to.equal(rewriteByRelease(text));
+  });
+
+  it('re-encodes each guard state of 484aa85d to the same bytes', () => {
+    expect(goldenStates('484aa85d')).to.have.length.above(5);
+    for (const text of goldenStates('484aa85d')) expect(encodeGuardState(decode(text))).to.equal(text);
+  });
+
+  // 481c692 writes the fields of an entry in another order, which no release depends on.
+  it('completes each guard state of 481c692 with the same defaults as 62f238e7 does', () => {
+    expect(goldenStates('481c692')).to.have.length.above(5);
+    for (const text of goldenStates('481c692')) {
+      expect(JSON.parse(encodeGuardState(decode(text)))).to.deep.equal(JSON.parse(rewriteByRelease(text) ?? ''));
+    }
+  });
+
+  for (const commit of ['481c692', '62f238e7', '484aa85d'] as const) {
+    it(`re-encodes each copy claim of ${commit} to the same bytes`, () => {
+      const claims = goldenRecords(commit)
+        .flatMap(({ fields }) => Object.entries(fields))
+        .filter(([name, text]) => name.startsWith('claim@') && text !== '');
+
+      expect(claims).not.to.be.empty;
+      for (const [, text] of claims) expect(encodeClaim(decodeClaim(text) ?? expect.fail(text))).to.equal(text);
+    });
+  }
+
+  it('keeps every value of 62f238e7, and the order of the entries', () => {
+    for (const text of goldenStates('62f238e7')) {
+      const stored = JSON.parse(text) as { lists: Json };
+      const encoded = JSON.parse(encodeGuardState(decode(text))) as { lists: Json };
+
+      expect(encoded).to.deep.equal(stored);
+      expect(Object.keys(encoded.lists)).to.deep.equal(Object.keys(stored.lists));
+    }
+  });
+
+  // A round trip alone would also pass if a field were decoded as unknown, or if two fields were swapped in both directions.
+  it('maps each stored name to the right property', () => {
+    const entry: MembershipEntry = {
+      status: 'lapsed',
+      members: ['a', 'b', 'c'],
+      size: 3,
+      guardMs: 60_000,
+      isPrefixScoped: true,
+      founders: ['founder'],
+      copiedInto: 'copy target',
+      activeFor: { ageMs: 1, hostId: 'uses', uptimeMs: 2, wallMs: 3 },
+      lastHeartbeat: { hostId: 'used', uptimeMs: 4, wallMs: 5 },
+      heartbeatReceipt: { heartbeatUptimeMs: 6, masterClockMs: 7 },
+      replicatedMembers: { 'a:1': 'a:2' },
+      legacyCoexisting: ['other membership'],
+      legacyPendingFor: { ageMs: 8, hostId: 'since', uptimeMs: 9, wallMs: 10 },
+      legacyIsExpired: false,
+    };
+    const state: GuardState = {
+      incarnation: 'incarnation',
+      origin: 'promotion',
+      incarnationAge: { ageMs: 11, hostId: 'lasted', uptimeMs: 12, wallMs: 13 },
+      runId: 'run id',
+      legacyReplicationId: 'replication id',
+      promotedFrom: 'previous replication id',
+      legacyAddresses: ['new:1'],
+      legacyPredecessors: ['old:1'],
+      hadReplicas: true,
+      entries: { id: entry },
+      legacyFounders: ['peer'],
+      startedAtMs: 14,
+      vectors: { id: { a: 'ballot' } },
+    };
+    const text = `{
+      "history": "replication id", "succeeds": ["old:1"], "life": "incarnation", "run": "run id",
+      "promotedFrom": "previous replication id", "addresses": ["new:1"], "hadReplicas": true, "began": "successor",
+      "together": ["peer"], "lasted": { "ms": 11, "machine": "lasted", "uptimeMs": 12, "wallMs": 13 },
+      "lists": { "id": {
+        "masters": ["a", "b", "c"], "firstUsers": ["founder"], "copied": "copy target",
+        "uses": { "ms": 1, "machine": "uses", "uptimeMs": 2, "wallMs": 3 }, "seen": { "sign": 6, "atMs": 7 },
+        "size": 3, "guardMs": 60000, "state": "former", "isPart": true,
+        "used": { "machine": "used", "uptimeMs": 4, "wallMs": 5 }, "replicated": { "a:1": "a:2" },
+        "beside": ["other membership"], "since": { "ms": 8, "machine": "since", "uptimeMs": 9, "wallMs": 10 },
+        "isOver": false
+      } },
+      "beganMs": 14, "vectors": { "id": { "a": "ballot" } }
+    }`;
+
+    expect(decode(text)).to.deep.equal(state);
+    expect(encodeGuardState(state)).to.equal(JSON.stringify(JSON.parse(text)));
+  });
+
+  it('decodes an entry as admitted exactly if the scripts treat it as admitted', () => {
+    for (const { fields } of [...goldenRecords('481c692'), ...goldenRecords('62f238e7')]) {
+      const state = decode(fields['memory'] ?? '');
+      for (const [id, entry] of Object.entries(state.entries)) {
+        expect(entry.status === 'admitted').to.equal(fields[`@${id}`] === state.incarnation);
+      }
+    }
+  });
+
+  it('accepts, rejects and preserves the same changes by a newer release as 62f238e7 does', () => {
+    const names = [
+      ...new Set(goldenStates('62f238e7').flatMap((text) => objectsIn(JSON.parse(text)).flatMap(Object.keys))),
+    ];
+    const change = fc.record({
+      text: fc.constantFrom(...goldenStates('481c692'), ...goldenStates('62f238e7')),
+      objectIndex: fc.nat(),
+      name: fc.constantFrom(...names, 'newField', 'unknownFields'),
+      value: fc.oneof(fc.constantFrom(undefined, 'admitted', 'unrecognized:known'), fc.jsonValue({ maxDepth: 1 })),
+    });
+    fc.assert(
+      fc.property(change, ({ text, objectIndex, name, value }) => {
+        const stored: unknown = JSON.parse(text);
+        const objects = objectsIn(stored);
+        Object.assign(objects[objectIndex % objects.length] ?? {}, { [name]: value });
+        const changed = JSON.stringify(stored);
+        const state = decodeGuardState(changed);
+
+        expect(state && JSON.parse(encodeGuardState(state))).to.deep.equal(
+          JSON.parse(rewriteByRelease(changed) ?? 'null'),
+        );
+      }),
+      { seed: 20261227, numRuns: 5_000 },
+    );
+  });
+
+  it('recognizes the records of format 1, and their admissions for the current run only', () => {
+    const admissions = goldenRecords('02a1cab').flatMap(({ fields, runId }) =>
+      Object.entries(fields)
+        .filter(([name]) => /^[0-9a-f]{12}$/.test(name))
+        .map(([, value]) => {
+          expect(decodeFormat1(fields['run'] ?? '', value, 'another run')).to.deep.equal({
+            isUsed: true,
+            isAdmitted: false,
+          });
+          return decodeFormat1(fields['run'] ?? '', value, runId).isAdmitted;
+        }),
+    );
+
+    expect(admissions).to.include.members([true, false]);
+  });
+});

@@ -1,0 +1,64 @@
+/** Loads released versions of the library, for specs that run them alongside the current one. */
+
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, renameSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buildSync } from 'esbuild';
+import type * as Library from '../../lib';
+import { removeFolder } from '../support/removeFolder';
+
+const ROOT = join(__dirname, '../..');
+
+/**
+ * The released commits. Their `lib` folders are kept here as `git archive` files, because a shallow clone has no history.
+ *
+ * - `02a1cab` is the last one that stores format 1 on the masters.
+ * - `481c692` stores early format 2, which does not detect overlapping memberships.
+ * - `62f238e7` stores format 2 with the fields for joint quorums.
+ * - `484aa85d` adds crash vectors to format 2, and uses the same membership ids as the current version.
+ */
+export type Commit = '02a1cab' | '481c692' | '62f238e7' | '484aa85d';
+
+export const COMMITS: readonly Commit[] = ['02a1cab', '481c692', '62f238e7', '484aa85d'];
+
+/** Returns the library as it was at a commit. */
+export function releasedVersion(commit: Commit): typeof Library {
+  // eslint-disable-next-line @typescript-eslint/no-require-imports
+  return require(bundleOf(commit)) as typeof Library;
+}
+
+/**
+ * Returns the path of a single-file bundle of the library at a commit, building it if necessary.
+ * @param extraModule the path within `lib` of another module whose exports the bundle should include
+ */
+export function bundleOf(commit: Commit, extraModule = ''): string {
+  const bundle = join(ROOT, 'node_modules', '.cache', `redlock-${commit}${extraModule.replaceAll('/', '-')}.js`);
+  if (!existsSync(bundle)) build(commit, extraModule, bundle);
+  return bundle;
+}
+
+function build(commit: Commit, extraModule: string, bundle: string): void {
+  const folder = mkdtempSync(join(tmpdir(), 'released-'));
+  try {
+    execFileSync('tar', ['-xzf', join(__dirname, `${commit}.tar.gz`), '-C', folder]);
+    const outfile = join(folder, 'bundle.js');
+    const contents = ['index', extraModule]
+      .map((name) => (name === '' ? '' : `export * from './lib/${name}';`))
+      .join('\n');
+    buildSync({
+      stdin: { contents, resolveDir: folder },
+      outfile,
+      bundle: true,
+      platform: 'node',
+      packages: 'external',
+      logLevel: 'error',
+    });
+    mkdirSync(join(bundle, '..'), { recursive: true });
+    // Rename the file into place atomically, because specs that run in parallel may be looking for it.
+    execFileSync('cp', [outfile, `${bundle}.${process.pid}`]);
+    renameSync(`${bundle}.${process.pid}`, bundle);
+  } finally {
+    removeFolder(folder);
+  }
+}
