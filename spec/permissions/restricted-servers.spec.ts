@@ -140,9 +140,9 @@ describe('A server that restricts scripts', function () {
     ['one slot', sameSlot],
     ['one shard', sharded],
   ] as const) {
-    it(`to ${title} lets this version and commit 62f238e7 exclude each other`, async () => {
+    it(`to ${title} lets this version and commit 6b067b14 exclude each other`, async () => {
       const config = configOf(await start(1, startOne), '{locks}');
-      const released = new (releasedVersion('62f238e7').RedisLock)();
+      const released = new (releasedVersion('6b067b14').RedisLock)();
       try {
         released.configure(config);
         await released.open(null);

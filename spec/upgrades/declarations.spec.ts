@@ -16,13 +16,13 @@ const ROOT = join(__dirname, '../..');
 const MAY_GROW =
   /Options$|Config$|ConfigSource$|^(?:ErrorCode|LockError|ContextLike|LockKeys|Fenced|CancelSignal|LeaseHandover)$|^I[A-Z]|Provider$/;
 
-const TYPE_ARGUMENTS: Readonly<Record<string, string>> = { Fenced: '<{}>', LeaseFor: '<true>' };
+const TYPE_ARGUMENTS: Readonly<Record<string, string>> = { Fenced: '<{}>', Flight: '<string>', LeaseFor: '<true>' };
 
 /**
  * 481c692 is omitted. Its `extend` resolves with nothing, so its leases are not assignable to the current ones. No real
  * program mixes the leases of two versions, but this comparison does for `campaign` and `oncePer`.
  */
-const COMMITS: readonly Commit[] = ['02a1cab', '62f238e7'];
+const COMMITS: readonly Commit[] = ['02a1cab', '6b067b14'];
 
 const OPTIONS: ts.CompilerOptions = {
   target: ts.ScriptTarget.ES2022,

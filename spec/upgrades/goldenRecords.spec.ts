@@ -11,25 +11,26 @@ import {
   type MembershipEntry,
   type GuardState,
 } from '../../lib/protocol/guardRecord';
-import { type Commit, bundleOf } from './releasedVersions';
+import type * as codec from '../../lib/protocol/guardRecord';
+import { bundleOf } from './releasedVersions';
 import type { GoldenRecord } from './writeGoldenRecords';
 
 type Json = Record<string, unknown>;
 
-const goldenRecords = (commit: Commit): readonly GoldenRecord[] =>
+const goldenRecords = (commit: string): readonly GoldenRecord[] =>
   JSON.parse(readFileSync(join(__dirname, 'golden', `${commit}.json`), 'utf8')) as GoldenRecord[];
 
-const goldenStates = (commit: Commit): readonly string[] =>
+const goldenStates = (commit: string): readonly string[] =>
   goldenRecords(commit).flatMap(({ fields }) => fields['memory'] ?? []);
 
 const decode = (text: string): GuardState => decodeGuardState(text) ?? expect.fail(`rejected: ${text}`);
 
-/** What 62f238e7 stores after it has read this guard state and changed nothing; null if it rejects the state. */
+/** What the last release stores after it has read this guard state and changed nothing; null if it rejects the state. */
 function rewriteByRelease(text: string): string | null {
   // eslint-disable-next-line @typescript-eslint/no-require-imports
-  const release = require(bundleOf('62f238e7', 'protocol/record')) as { memoryIn(text: string): unknown };
-  const state = release.memoryIn(text);
-  return state === null ? null : JSON.stringify(state);
+  const release = require(bundleOf('6b067b14', 'protocol/guardRecord')) as typeof codec;
+  const state = release.decodeGuardState(text);
+  return state === null ? null : release.encodeGuardState(state);
 }
 
 /** Returns each object within a JSON value, including the value itself. */
@@ -41,26 +42,28 @@ function objectsIn(json: unknown): Json[] {
 describe('The guard record codec', function () {
   this.timeout(60_000);
 
-  it('re-encodes each guard state of 62f238e7 to the same bytes as that release does', () => {
+  it('re-encodes each guard state of 62f238e7 to the same bytes as the last release does', () => {
     expect(goldenStates('62f238e7')).to.have.length.above(5);
     for (const text of goldenStates('62f238e7'))
       expect(encodeGuardState(decode(text))).to.equal(rewriteByRelease(text));
   });
 
-  it('re-encodes each guard state of 484aa85d to the same bytes', () => {
-    expect(goldenStates('484aa85d')).to.have.length.above(5);
-    for (const text of goldenStates('484aa85d')) expect(encodeGuardState(decode(text))).to.equal(text);
-  });
+  for (const commit of ['484aa85d', '6b067b14']) {
+    it(`re-encodes each guard state of ${commit} to the same bytes`, () => {
+      expect(goldenStates(commit)).to.have.length.above(5);
+      for (const text of goldenStates(commit)) expect(encodeGuardState(decode(text))).to.equal(text);
+    });
+  }
 
   // 481c692 writes the fields of an entry in another order, which no release depends on.
-  it('completes each guard state of 481c692 with the same defaults as 62f238e7 does', () => {
+  it('completes each guard state of 481c692 with the same defaults as the last release does', () => {
     expect(goldenStates('481c692')).to.have.length.above(5);
     for (const text of goldenStates('481c692')) {
       expect(JSON.parse(encodeGuardState(decode(text)))).to.deep.equal(JSON.parse(rewriteByRelease(text) ?? ''));
     }
   });
 
-  for (const commit of ['481c692', '62f238e7', '484aa85d'] as const) {
+  for (const commit of ['481c692', '62f238e7', '484aa85d', '6b067b14']) {
     it(`re-encodes each copy claim of ${commit} to the same bytes`, () => {
       const claims = goldenRecords(commit)
         .flatMap(({ fields }) => Object.entries(fields))
@@ -142,7 +145,7 @@ describe('The guard record codec', function () {
     }
   });
 
-  it('accepts, rejects and preserves the same changes by a newer release as 62f238e7 does', () => {
+  it('accepts, rejects and preserves the same changes by a newer release as the last release does', () => {
     const names = [
       ...new Set(goldenStates('62f238e7').flatMap((text) => objectsIn(JSON.parse(text)).flatMap(Object.keys))),
     ];

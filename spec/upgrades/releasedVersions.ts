@@ -11,16 +11,16 @@ import { removeFolder } from '../support/removeFolder';
 const ROOT = join(__dirname, '../..');
 
 /**
- * The released commits. Their `lib` folders are kept here as `git archive` files, because a shallow clone has no history.
+ * One commit for each stored format, and the last release. Their `lib` folders are kept here as `git archive` files,
+ * because a shallow clone has no history.
  *
  * - `02a1cab` is the last one that stores format 1 on the masters.
  * - `481c692` stores early format 2, which does not detect overlapping memberships.
- * - `62f238e7` stores format 2 with the fields for joint quorums.
- * - `484aa85d` adds crash vectors to format 2, and uses the same membership ids as the current version.
+ * - `6b067b14` is the last release. It has crash vectors, and uses the same membership ids as the current version.
  */
-export type Commit = '02a1cab' | '481c692' | '62f238e7' | '484aa85d';
+export type Commit = '02a1cab' | '481c692' | '6b067b14';
 
-export const COMMITS: readonly Commit[] = ['02a1cab', '481c692', '62f238e7', '484aa85d'];
+export const COMMITS: readonly Commit[] = ['02a1cab', '481c692', '6b067b14'];
 
 /** Returns the library as it was at a commit. */
 export function releasedVersion(commit: Commit): typeof Library {

@@ -7,12 +7,12 @@ import { replicate } from '../support/replicate';
 import { TcpSwitch } from '../support/TcpSwitch';
 import { until } from '../support/until';
 import { acquireWithout, attempt, isReady, pickFrom, serverAt, statesOf, useServers } from '../recovery/setup';
-import { releasedVersion } from './releasedVersions';
+import { type Commit, releasedVersion } from './releasedVersions';
 
 /** Longer than the test timeout, so a master that votes cannot have waited for it. */
 const GUARD_MS = 10 * LONG;
 
-describe('A rolling update from commit 62f238e7', function () {
+describe('A rolling update', function () {
   this.timeout(300_000);
 
   const locks = useLocks();
@@ -37,8 +37,8 @@ describe('A rolling update from commit 62f238e7', function () {
   });
   const untilReady = (...instances: readonly RedisLock[]): Promise<void> =>
     until(() => instances.every(isReady), 'all masters are ready');
-  const openReleased = async (): Promise<RedisLock> => {
-    const lock = new (releasedVersion('62f238e7').RedisLock)();
+  const openReleased = async (commit: Commit): Promise<RedisLock> => {
+    const lock = new (releasedVersion(commit).RedisLock)();
     releasedLocks.push(lock);
     lock.configure(config());
     await lock.open(null);
@@ -71,9 +71,9 @@ describe('A rolling update from commit 62f238e7', function () {
     await untilReady(...instances);
   };
 
-  it('and back keeps held locks and fencing tokens, with a restart in each phase', async () => {
+  it('from the last release and back keeps held locks and fencing tokens, with a restart in each phase', async () => {
     const held = ['of the old release', 'of this release'] as const;
-    const old = await openReleased();
+    const old = await openReleased('6b067b14');
     await acquireWithout(old, pick(2), held[0]);
     await expectWorking([old], [held[0]]);
 
@@ -86,17 +86,17 @@ describe('A rolling update from commit 62f238e7', function () {
     await restart(serverAt(servers, 1), current);
     await expectWorking([current], held);
 
-    const rolledBack = await openReleased();
+    const rolledBack = await openReleased('6b067b14');
     await expectWorking([rolledBack, current], held);
     await current.close(null);
     await restart(serverAt(servers, 2), rolledBack);
     await expectWorking([rolledBack], held);
   });
 
-  it('does not let a promoted replica vote while an old process can still use its old master', async () => {
+  it('does not let a promoted replica vote while a process without crash vectors can still use its old master', async () => {
     const [master, replica] = [serverAt(servers, 0), serverAt(servers, 3)];
     await replicate(master, replica);
-    const old = await openReleased();
+    const old = await openReleased('481c692');
     await expectWorking([old, await openCurrent()], []);
     await replicate(master, replica);
     await replica.command('REPLICAOF', 'NO', 'ONE');
@@ -113,7 +113,7 @@ describe('A rolling update from commit 62f238e7', function () {
   });
 
   it('keeps the stored guard if the first process of this release has no options', async () => {
-    await openReleased();
+    await openReleased('481c692');
     await openCurrent({});
 
     for (const server of pick(0, 1, 2)) {
