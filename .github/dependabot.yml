@@ -1,7 +1,7 @@
 version: 2
 updates:
   - package-ecosystem: npm
-    directory: /
+    directories: [/, /extras]
     schedule:
       interval: weekly
     # Users keep the freedom to choose any version in a range that already includes the update.

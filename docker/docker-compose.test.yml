@@ -51,7 +51,7 @@ services:
     profiles: ['tests']
     working_dir: /app
     # Work on a copy of the sources, so that the container does not use the host's node_modules.
-    command: sh -c 'tar -C /src --exclude=./node_modules -cf - . | tar -xf - && npm ci && npm test -- --no-parallel'
+    command: sh -c 'tar -C /src --exclude=node_modules -cf - . | tar -xf - && npm ci && npm test -- --no-parallel'
     volumes: ['..:/src:ro']
     environment:
       REDIS_MASTERS: >-

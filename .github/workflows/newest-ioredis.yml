@@ -26,3 +26,4 @@ jobs:
       - run: npm install --no-save --force ioredis@latest
       - run: node --print '"ioredis " + require("ioredis/package.json").version'
       - run: npm test
+      - run: npm run test:slow

@@ -178,8 +178,4 @@ describe('Importing the library', () => {
   it('does not load ioredis until a lock is opened', async () => {
     expect(JSON.parse(await run('loadedModules.ts'))).to.deep.equal({ isOpen: false, loaded: [] });
   });
-
-  it('works if a test has replaced ioredis with a mock', async () => {
-    expect(await run('mockedPackage.ts')).to.equal('one holder');
-  });
 });

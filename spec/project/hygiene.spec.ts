@@ -73,12 +73,17 @@ function incompatiblePackages({ packages }: Lockfile): string[] {
 describe('The project', () => {
   const read = (file: string): string => readFileSync(join(ROOT, file), 'utf8');
 
-  it('has a lockfile without registry addresses', () => {
-    const lockfile = JSON.parse(read('package-lock.json')) as Lockfile;
+  for (const [file, dependency] of [
+    ['package-lock.json', 'redlock'],
+    ['extras/package-lock.json', 'jest'],
+  ] as const) {
+    it(`has no registry addresses in ${file}`, () => {
+      const lockfile = JSON.parse(read(file)) as Lockfile;
 
-    expect(lockfile.packages).to.include.keys('', 'node_modules/redlock');
-    expect(hostedPackages(lockfile)).to.deep.equal([]);
-  });
+      expect(lockfile.packages).to.include.keys('', `node_modules/${dependency}`);
+      expect(hostedPackages(lockfile)).to.deep.equal([]);
+    });
+  }
 
   it('depends only on packages that support its minimum Node version', () => {
     const lockfile = JSON.parse(read('package-lock.json')) as Lockfile;
