@@ -7,11 +7,10 @@ import type { ConfigSource } from '../../lib/contract/ConfigParams';
 import type { Master } from './Master';
 import { startMasters } from './masters';
 import { TcpProxy } from './TcpProxy';
+import { LONG, testClockMs } from './until';
 
 export { addressesOf } from './Master';
-
-/** A TTL, timeout or restart guard, in ms, that no test should reach. */
-export const LONG = 60_000;
+export { DEFAULT_TTL_MS, LONG } from './until';
 
 /**
  * Options for specs in which no master hangs. With the default timeouts, a test process that stalls on a busy machine
@@ -27,11 +26,21 @@ export interface Locks {
   open(config: ConfigSource, references?: IReferences): Promise<RedisLock>;
 }
 
-/** Registers the hook that closes the instances. Call it in the body of a suite. */
-export function useLocks(): Locks {
+/**
+ * Registers the hook that closes the instances. Call it in the body of a suite.
+ *
+ * The hook also fails a test that has lasted for `beatsMs` since it created its first instance. Such a test may have
+ * passed because a lock expired or a quarantine ended, for example in a blocking acquire or after several waits.
+ *
+ * @param beatsMs the shortest TTL or guard whose end the tests must not reach. Suites that start many processes pass
+ *   `Infinity`, and rely on the limit of each wait.
+ */
+export function useLocks(beatsMs = LONG): Locks {
   const created: RedisLock[] = [];
+  let startedMs = 0;
   const create = (config: ConfigSource, references?: IReferences): RedisLock => {
     const lock = new RedisLock();
+    if (created.length === 0) startedMs = testClockMs();
     created.push(lock);
     lock.configure(config);
     if (references !== undefined) lock.setReferences(references);
@@ -42,7 +51,11 @@ export function useLocks(): Locks {
     await lock.open(null);
     return lock;
   };
-  afterEach('close the locks', async () => {
+  afterEach('close the locks', async function () {
+    if (created.length > 0 && this.currentTest?.state === 'passed' && testClockMs() - startedMs >= beatsMs) {
+      // This fails the test. Throwing would fail the hook, and skip the rest of the suite.
+      (this.test as Mocha.Hook).error(new Error(`the test outlasted a TTL or quarantine of ${beatsMs} ms`));
+    }
     await Promise.all(created.splice(0).map((lock) => lock.close(null)));
   });
   return { create, open };
@@ -138,7 +151,15 @@ export async function existsOnNone(masters: readonly Master[], key: string): Pro
   return (await valuesOn(masters, key)).every((value) => value === null);
 }
 
+/**
+ * Gives a key the TTL `LONG` wherever it exists. Call it before releasing a lock with a short TTL, whose expiry would
+ * otherwise pass for the release.
+ */
+export async function postponeExpiry(masters: readonly Master[], key: string): Promise<void> {
+  await Promise.all(masters.map((master) => master.command('PEXPIRE', key, LONG)));
+}
+
 /** Locks a key on one master with a plain SET NX, as another Redlock client would. */
-export function setForeignLock(master: Master, key: string, ttlMs = 60_000): Promise<unknown> {
+export function setForeignLock(master: Master, key: string, ttlMs = LONG): Promise<unknown> {
   return master.command('SET', key, 'theirs', 'NX', 'PX', ttlMs);
 }

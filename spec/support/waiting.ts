@@ -10,8 +10,6 @@ import { existsOnAll, existsOnNone, GENEROUS_TIMEOUTS, LONG } from './locks';
 
 /** Options with such a long retry delay that only a notification or an expiry can wake a waiter in time. */
 export const NO_POLLING = { retry_timeout: LONG, retry_jitter: 0, ...GENEROUS_TIMEOUTS } as const;
-/** Far below that retry delay, and far above any delay that a busy machine causes. */
-const PROMPT_LIMIT_MS = LONG / 3;
 
 /** Marks a promise as handled, so that it causes no unhandled rejection if the test fails before awaiting it. */
 export function inBackground<T>(promise: Promise<T>): Promise<T> {
@@ -19,12 +17,12 @@ export function inBackground<T>(promise: Promise<T>): Promise<T> {
   return promise;
 }
 
-/** Awaits a promise, and fails if it takes so long that it was probably woken by polling. */
+/** Awaits a promise, and fails if it takes so long that it was probably woken by polling or by an expiry. */
 export async function promptly<T>(promise: Promise<T>, description: string): Promise<T> {
   let isSettled = false;
   const settle = (): void => void (isSettled = true);
   promise.then(settle, settle);
-  await until(() => isSettled, description, PROMPT_LIMIT_MS);
+  await until(() => isSettled, description);
   return promise;
 }
 
