@@ -1,6 +1,6 @@
 /** A TCP proxy between one worker and one master, which applies the current network fault. */
 import { TcpProxy } from '../spec/support/TcpProxy';
-import { until } from '../spec/support/until';
+import { PATIENT_MS, until } from '../spec/support/until';
 import type { LinkFault } from './Action';
 
 export class Link {
@@ -25,7 +25,11 @@ export class Link {
       case 'pass':
         this.proxy.pass();
         // Another process may have taken the port briefly while the proxy was refusing connections.
-        return until(() => this.proxy.accept().then(() => true), `port ${this.port} can be listened on again`);
+        return until(
+          () => this.proxy.accept().then(() => true),
+          `port ${this.port} can be listened on again`,
+          PATIENT_MS,
+        );
       case 'hold':
         return this.proxy.hold(fault.direction);
       case 'delay':

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sendCommand } from '../../spec/support/MasterConnection';
 import { findServerBinary } from '../../spec/support/serverBinary';
-import { until } from '../../spec/support/until';
+import { PATIENT_MS, until } from '../../spec/support/until';
 import { nowMs } from '../clock';
 import { WorkerLog } from '../WorkerLog';
 import { Bridge } from './Bridge';
@@ -68,7 +68,7 @@ async function startMaster(host: Host, folder: string): Promise<void> {
   const args = ['--bind', host.address, '--protected-mode', 'no', '--dir', folder, '--save', ''];
   host.start(findServerBinary() ?? 'redis-server', args);
   const ping = () => sendCommand({ host: host.address, port: REDIS_PORT }, ['PING']);
-  await until(async () => (await ping()) === 'PONG', `${host.name} responds`);
+  await until(async () => (await ping()) === 'PONG', `${host.name} responds`, PATIENT_MS);
 }
 
 /** Starts a client, and waits until it holds its long lock with every library. */

@@ -5,6 +5,7 @@ import { until } from '../support/until';
 import {
   addressesOf,
   collectWarnings,
+  DEFAULT_TTL_MS,
   LONG,
   thrownBy,
   GENEROUS_TIMEOUTS,
@@ -16,7 +17,7 @@ import {
 const untyped = (value: unknown): never => value as never;
 
 describe('The arguments of a call', () => {
-  const locks = useLocks();
+  const locks = useLocks(DEFAULT_TTL_MS);
   const masters = useMasters(1);
   const warnings: string[] = [];
   const open = (options: object = {}): Promise<RedisLock> => {

@@ -6,7 +6,7 @@ import { addressesOf, setForeignLock, thrownBy, useLocks, useMasters } from '../
 const LONG = 30_000;
 
 describe('The message of an error', () => {
-  const locks = useLocks();
+  const locks = useLocks(LONG);
   const masters = useMasters(3);
   const open = (options: object = {}): Promise<RedisLock> =>
     locks.open({ connections: addressesOf(masters), options: { retry_timeout: 5, ...options } });

@@ -3,10 +3,19 @@ import { expect } from 'chai';
 import { ConfigException, InvalidStateException } from 'pip-services4-commons-node';
 import { campaign, type Leadership, type RedisLock } from '../../lib';
 import { until } from '../support/until';
-import { addressesOf, existsOnNone, LONG, thrownBy, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import {
+  addressesOf,
+  DEFAULT_TTL_MS,
+  existsOnNone,
+  LONG,
+  thrownBy,
+  GENEROUS_TIMEOUTS,
+  useLocks,
+  useMasters,
+} from '../support/locks';
 
 describe('A campaign', () => {
-  const locks = useLocks();
+  const locks = useLocks(DEFAULT_TTL_MS);
   const masters = useMasters(3);
   const config = () => ({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
 

@@ -3,7 +3,7 @@ import type { RedisLock } from '../../lib';
 import { useLocks } from '../support/locks';
 import type { ClusterNode } from '../support/cluster/ClusterNode';
 import type { RedisCluster } from '../support/cluster/RedisCluster';
-import { until } from '../support/until';
+import { PATIENT_MS, limitToBeat, until } from '../support/until';
 import {
   waitUntilReady,
   seededBy,
@@ -22,14 +22,18 @@ const [, LOST_SLOT] = SLOTS;
 const OPTIONS = { restart_guard: HELD_MS, retries: 0 } as const;
 
 describe('When a primary of a cluster fails', () => {
-  const locks = useLocks();
+  const locks = useLocks(HELD_MS);
   const start = useClusters();
 
   const open = (cluster: RedisCluster, options: object = OPTIONS): Promise<RedisLock> =>
     locks.open({ connection: seededBy(...cluster.connected), options });
 
   const waitForPromotion = (cluster: RedisCluster, replica: ClusterNode): Promise<void> =>
-    until(async () => (await cluster.ownerOf(LOST_SLOT).catch(() => null)) === replica, 'the replica has taken over');
+    until(
+      async () => (await cluster.ownerOf(LOST_SLOT).catch(() => null)) === replica,
+      'the replica has taken over',
+      PATIENT_MS,
+    );
 
   /** Checks that neither a running process nor a new one gets a held lock, and that both get free locks. */
   const expectExclusiveAndAvailable = async (
@@ -73,7 +77,7 @@ describe('When a primary of a cluster fails', () => {
     await expectExclusiveAndAvailable(cluster, contender, held);
 
     await cluster.rejoin();
-    await until(() => isReady(contender), 'the slot votes again long before the guard ends');
+    await until(() => isReady(contender), 'the slot votes again long before the guard ends', limitToBeat(HELD_MS));
     expect(await grantedAgain(contender, held)).to.deep.equal([]);
   });
 
@@ -88,7 +92,11 @@ describe('When a primary of a cluster fails', () => {
     const held = await holdOnTwo(holder, owners, 0);
     await replica.command('CLUSTER', 'FAILOVER', 'FORCE');
     const copies = held.map((key) => `{redlock:45}${key}`);
-    await until(async () => (await replica.command('EXISTS', ...copies)) === held.length, 'the locks are copied');
+    await until(
+      async () => (await replica.command('EXISTS', ...copies)) === held.length,
+      'the locks are copied',
+      limitToBeat(HELD_MS),
+    );
     await waitUntilReady(contender);
 
     expect(await grantedAgain(contender, held)).to.deep.equal([]);
@@ -145,6 +153,7 @@ describe('When a primary of a cluster fails', () => {
     await until(
       async () => (await replica.command('EXISTS', '{redlock:45}leader')) === 1,
       'the promoted replica has the lock',
+      limitToBeat(HELD_MS),
     );
   });
 });

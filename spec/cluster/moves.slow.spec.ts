@@ -4,7 +4,7 @@ import { collectWarnings, useLocks } from '../support/locks';
 import { moveSlot, moveSlotAtOnce } from '../support/cluster/moveSlot';
 import type { RedisCluster } from '../support/cluster/RedisCluster';
 import { useSlowRecoveries } from '../support/slowRecoveries';
-import { until } from '../support/until';
+import { limitToBeat, until } from '../support/until';
 import {
   waitUntilReady,
   seededBy,
@@ -22,7 +22,7 @@ const OPTIONS = { restart_guard: HELD_MS, retries: 0 } as const;
 const [FIRST, SECOND, THIRD] = SLOTS;
 
 describe('When a voting slot migrates to another node', () => {
-  const locks = useLocks();
+  const locks = useLocks(HELD_MS);
   useSlowRecoveries();
   const start = useClusters();
   const open = (cluster: RedisCluster): Promise<RedisLock> =>
@@ -41,7 +41,7 @@ describe('When a voting slot migrates to another node', () => {
       expect(await grantedAgain(late, held)).to.deep.equal([]);
     });
     expect(await grantedAgain(contender, held)).to.deep.equal([]);
-    await until(() => !isReady(contender), 'the move is noticed');
+    await until(() => !isReady(contender), 'the move is noticed', limitToBeat(HELD_MS));
     await waitUntilReady(contender, holder);
     await waitForNewGrant(contender);
     expect(await grantedAgain(contender, held)).to.deep.equal([]);
@@ -53,10 +53,10 @@ describe('When a voting slot migrates to another node', () => {
     const [lock, next] = [await open(cluster), await cluster.add()];
     await waitUntilReady(lock);
     await moveSlot(cluster, SECOND, next);
-    await until(() => !isReady(lock), 'the move is noticed');
+    await until(() => !isReady(lock), 'the move is noticed', limitToBeat(HELD_MS));
     await waitUntilReady(lock);
     await next.command('FLUSHALL');
-    await until(() => !isReady(lock), 'the loss is noticed');
+    await until(() => !isReady(lock), 'the loss is noticed', limitToBeat(HELD_MS));
     await waitUntilReady(lock);
 
     expect(await lock.tryAcquireLock(null, 'key', HELD_MS)).to.equal(true);
@@ -68,7 +68,7 @@ describe('When a voting slot migrates to another node', () => {
     await waitUntilReady(contender);
     const held = await holdOnTwo(holder, await ownersOf(cluster), 2);
     if (await moveSlotAtOnce(cluster, SECOND, await cluster.ownerOf(FIRST))) {
-      await until(() => !isReady(contender), 'the move is noticed');
+      await until(() => !isReady(contender), 'the move is noticed', limitToBeat(HELD_MS));
     }
     expect(await grantedAgain(contender, held)).to.deep.equal([]);
     await waitUntilReady(contender);
@@ -102,13 +102,14 @@ describe('When a voting slot migrates to another node', () => {
     await moveSlot(cluster, FIRST, to, async () => {
       await flushed.command('FLUSHALL');
       expect(await grantedAgain(contender, held)).to.deep.equal([]);
-      await until(() => !isBack(), 'the loss is noticed');
+      await until(() => !isBack(), 'the loss is noticed', limitToBeat(HELD_MS));
       // The recovery needs both other slots. The migrating one refuses to list its locks, or its guard record has
       // already moved.
       const reason = (): string => contender.getStatus().masters[2]?.lastError ?? '';
       await until(
         () => isBack() || /restoring them failed|too few masters are ready/.test(reason()),
         'the slot has tried to recover',
+        limitToBeat(HELD_MS),
       );
       expect(isBack()).to.equal(false);
       expect(await grantedAgain(contender, held)).to.deep.equal([]);

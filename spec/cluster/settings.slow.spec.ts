@@ -4,7 +4,7 @@ import { addressesOf, collectWarnings, thrownBy, GENEROUS_TIMEOUTS, useLocks } f
 import { freePort } from '../support/freePort';
 import { RedisServer } from '../support/RedisServer';
 import { TcpSwitch } from '../support/TcpSwitch';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { waitUntilReady, seededBy, isGrantedTo, statesOf, useClusters } from './setup';
 
 const TTL_MS = 60_000;
@@ -94,7 +94,7 @@ describe('The connection settings for a cluster', () => {
       await waitUntilReady(lock);
       await cluster.stop();
       entry.redirectTo(next.nodes[0]?.port ?? 0);
-      await until(() => statesOf(lock).includes('quarantined'), 'the lock has found the new cluster');
+      await until(() => statesOf(lock).includes('quarantined'), 'the lock has found the new cluster', PATIENT_MS);
 
       expect(await isGrantedTo(lock, 'key'), 'the old cluster may have granted this lock').to.equal(false);
       await lock.close(null);

@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import type { ClusterNode } from '../support/cluster/ClusterNode';
 import { RedisCluster, type ClusterOptions } from '../support/cluster/RedisCluster';
-import { until } from '../support/until';
+import { limitToBeat, LONG, until } from '../support/until';
 import { isReady, statesOf } from '../recovery/setup';
 
 /** The voting slots. If three primaries split the slots evenly, each serves one of these. */
@@ -40,7 +40,7 @@ export const seededBy = (...nodes: readonly ClusterNode[]): { readonly cluster: 
 export { isReady, statesOf };
 
 export const waitUntilReady = (...locks: readonly RedisLock[]): Promise<void> =>
-  until(() => locks.every(isReady), 'all voting slots are ready');
+  until(() => locks.every(isReady), 'all voting slots are ready', limitToBeat(LONG));
 
 export async function replicaOf(cluster: RedisCluster, primary: ClusterNode): Promise<ClusterNode> {
   return (await cluster.replicasOf(primary))[0] ?? expect.fail('the primary has no replica');
@@ -92,4 +92,4 @@ let count = 0;
 
 /** Resolves once a previously unused key can be locked. */
 export const waitForNewGrant = (lock: RedisLock): Promise<void> =>
-  until(() => isGrantedTo(lock, `new-${(count += 1)}`), 'a new lock is granted');
+  until(() => isGrantedTo(lock, `new-${(count += 1)}`), 'a new lock is granted', limitToBeat(LONG));

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { RedisLock } from '../../lib';
 import { useLocks } from '../support/locks';
 import type { RedisCluster } from '../support/cluster/RedisCluster';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import {
   waitUntilReady,
   seededBy,
@@ -20,7 +20,7 @@ const OPTIONS = { restart_guard: HELD_MS } as const;
 const TTL_MS = 30_000;
 
 describe('An upgrade of a cluster', () => {
-  const locks = useLocks();
+  const locks = useLocks(HELD_MS);
   const start = useClusters();
   const open = (cluster: RedisCluster, options: object = {}): Promise<RedisLock> =>
     locks.open({ connection: seededBy(...cluster.connected), options: { ...OPTIONS, ...options } });
@@ -80,6 +80,7 @@ describe('An upgrade of a cluster', () => {
       await until(
         async () => String(await next.command('CLIENT', 'LIST')).includes('evalsha'),
         'the lock uses the new node',
+        PATIENT_MS,
       );
       await waitUntilReady(lock);
       await cluster.remove(node);

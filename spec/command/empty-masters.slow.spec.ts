@@ -7,7 +7,7 @@ describe('The subcommands for operators, on two empty masters', function () {
   // Every command starts a Node process, which is slow on a busy machine.
   this.timeout(300_000);
   const masters = useMasters(3);
-  const locks = useLocks();
+  const locks = useLocks(Infinity);
   const start = useCommand(() => urisOf(masters));
   const run = (...args: readonly string[]): Promise<Ended> => start(args).ended;
   const ADVICE = /either new or has lost its data.* If the masters are new, .* If they have been in use, /;

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { useMasters } from '../support/locks';
 import { REDLOCK, urisOf, useCommand } from './command';
 import { useWork } from './work';
@@ -41,7 +41,7 @@ describe('The redlock command, in an unusual environment,', function () {
     process.kill(-(child.pid ?? 0), 'SIGHUP');
     // Once the command has this second signal, a forwarded SIGHUP would have arrived too.
     child.kill('SIGUSR1');
-    await until(() => work.logged().includes('USR1'), 'the command has received the signal');
+    await until(() => work.logged().includes('USR1'), 'the command has received the signal', PATIENT_MS);
     work.finish();
     expect((await ended).code).to.equal(0);
     expect(work.logged()).to.eql(['begin', 'USR1', 'end']);
@@ -52,7 +52,7 @@ describe('The redlock command, in an unusual environment,', function () {
     const { child, ended } = shell('exec "$@" run job -- ./work');
     await work.begun();
     child.kill('SIGHUP');
-    await until(() => work.logged().includes('HUP'), 'the command has received the signal');
+    await until(() => work.logged().includes('HUP'), 'the command has received the signal', PATIENT_MS);
     work.finish();
     expect((await ended).code).to.equal(0);
   });
@@ -62,7 +62,7 @@ describe('The redlock command, in an unusual environment,', function () {
     await work.begun(2);
     await untilWatched(child);
     child.kill('SIGSTOP');
-    await until(isStopped, 'the workers are stopped');
+    await until(isStopped, 'the workers are stopped', PATIENT_MS);
     expect((await start(['run', 'job', '--', 'echo', 'next']).ended).output).to.equal('next\n');
     expect(isStopped()).to.equal(true);
     child.kill('SIGCONT');
@@ -75,7 +75,7 @@ describe('The redlock command, in an unusual environment,', function () {
     await work.begun(2);
     await untilWatched(child);
     child.kill('SIGSTOP');
-    await until(isStopped, 'the workers are stopped');
+    await until(isStopped, 'the workers are stopped', PATIENT_MS);
     child.kill('SIGCONT');
     work.finish();
     expect((await ended).code).to.equal(0);
@@ -86,7 +86,7 @@ describe('The redlock command, in an unusual environment,', function () {
     const { child, ended } = shell('exec "$@" run job -- sh -c "./work > /dev/null 2>&1 &"');
     let printed = '';
     child.stderr?.on('data', (text: string) => (printed += text));
-    await until(() => printed.endsWith('\n'), 'a message is printed');
+    await until(() => printed.endsWith('\n'), 'a message is printed', PATIENT_MS);
     expect(printed).to.match(/^redlock: .* the lock "job" is still held for work \(\d+\).* --close .*\n$/);
     work.finish();
     expect((await ended).code).to.equal(0);

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { addressesOf, useLocks, useMasters } from '../support/locks';
 import { REDLOCK, urisOf, useCommand } from './command';
 import { useWork } from './work';
@@ -48,7 +48,7 @@ const ESCAPING_FLOCK: readonly (readonly [script: string, program?: string])[] =
 describe('The redlock command holds the lock for as long as flock does', function () {
   this.timeout(300_000);
   const masters = useMasters(3);
-  const locks = useLocks();
+  const locks = useLocks(Infinity);
   const work = useWork();
   const start = useCommand(() => urisOf(masters));
 
@@ -77,7 +77,7 @@ describe('The redlock command holds the lock for as long as flock does', functio
       const codes = await Promise.all(running.map(async ({ ended }) => (await ended).code));
       expect(new Set(codes).size, `the exit codes ${codes.join()}`).to.equal(1);
       expect(await isHeld(), 'redlock, afterwards').to.equal(false);
-      if (programs.length > 0) await until(() => !isLocked(), 'flock is free');
+      if (programs.length > 0) await until(() => !isLocked(), 'flock is free', PATIENT_MS);
       expect(work.logged().filter((word) => word === 'end')).to.have.lengthOf(workers * running.length);
     });
   }

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { addressesOf, LONG, useLocks, useMasters } from '../support/locks';
 import { REDLOCK, urisOf, useCommand, type Ended } from './command';
 import { useWork } from './work';
@@ -9,7 +9,7 @@ import { useWork } from './work';
 describe('The redlock command, given awkward input,', function () {
   this.timeout(300_000);
   const masters = useMasters(3);
-  const locks = useLocks();
+  const locks = useLocks(Infinity);
   const work = useWork();
   const start = useCommand(() => urisOf(masters));
   const run = (...args: readonly string[]): Promise<Ended> => start(args).ended;
@@ -61,6 +61,7 @@ describe('The redlock command, given awkward input,', function () {
     await until(
       async () => String(await namesOn()).match(/web-2/g)?.length === masters.length,
       'the waiter is queued on every master',
+      PATIENT_MS,
     );
     for (const master of masters) {
       const [name] = (await master.command('ZRANGE', queue, 0, 0)) as readonly string[];

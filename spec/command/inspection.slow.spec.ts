@@ -5,7 +5,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { expect } from 'chai';
 import type { LockInfo, LockStatus } from '../../lib';
 import { removeFolder } from '../support/removeFolder';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { addressesOf, existsOnAll, useLocks, useMasters, valuesOn } from '../support/locks';
 import { REDLOCK, urisOf, useCommand, type Ended } from './command';
 
@@ -23,7 +23,7 @@ describe('The redlock subcommands for operators', function () {
   // Every command starts a Node process, which is slow on a busy machine.
   this.timeout(300_000);
   const masters = useMasters(3);
-  const locks = useLocks();
+  const locks = useLocks(Infinity);
   const start = useCommand(() => urisOf(masters));
   const run = (...args: readonly string[]): Promise<Ended> => start(args).ended;
 
@@ -129,9 +129,9 @@ describe('The redlock subcommands for operators', function () {
     child.stdout?.on('data', (text: string) => (output += text));
     const states = (): readonly boolean[] =>
       output.split('\n').flatMap((line) => (line.endsWith('}') ? [(JSON.parse(line) as LockStatus).canLock] : []));
-    await until(() => states().at(-1) === true, 'there is a quorum');
+    await until(() => states().at(-1) === true, 'there is a quorum', PATIENT_MS);
     await Promise.all(masters.slice(1).map((master) => master.kill()));
-    await until(() => states().at(-1) === false, 'the quorum is lost');
+    await until(() => states().at(-1) === false, 'the quorum is lost', PATIENT_MS);
     child.kill('SIGINT');
     expect((await ended).code).to.equal(0);
   });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { oncePer } from '../../lib';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { addressesOf, useLocks, useMasters } from '../support/locks';
 import { REDLOCK, urisOf, useCommand } from './command';
 import { useWork } from './work';
@@ -13,7 +13,7 @@ const RUN_MARKER = 'job redlock:once';
 describe('A job that several hosts start with redlock run', function () {
   this.timeout(300_000);
   const masters = useMasters(3);
-  const locks = useLocks();
+  const locks = useLocks(Infinity);
   const work = useWork();
   const start = useCommand(() => urisOf(masters));
   const host = (options: string, script: string): ReturnType<typeof start> =>
@@ -24,7 +24,11 @@ describe('A job that several hosts start with redlock run', function () {
   /** Waits until `count` hosts are queued for the lock. */
   const waiting = async (count: number): Promise<void> => {
     const lock = await locks.open({ connections: addressesOf(masters) });
-    await until(async () => (await lock.inspect(null, 'job')).waiters.length === count, 'the other hosts are waiting');
+    await until(
+      async () => (await lock.inspect(null, 'job')).waiters.length === count,
+      'the other hosts are waiting',
+      PATIENT_MS,
+    );
   };
 
   it('is repeated with --retry until it succeeds, and then not again', async () => {
@@ -69,6 +73,7 @@ describe('A job that several hosts start with redlock run', function () {
     await until(
       async () => ((await lock.inspect(null, 'job')).waiters[0]?.waitedMs ?? 0) > 3000,
       'the command has waited for 3 s',
+      PATIENT_MS,
     );
     const sinceMs = performance.now();
     await held.release();
@@ -85,7 +90,7 @@ describe('A job that several hosts start with redlock run', function () {
       const { child, ended } = host(`--once-per 10m --verbose ${retry}`, 'echo done');
       let stderr = '';
       child.stderr?.on('data', (text: string) => (stderr += text));
-      await until(() => stderr.includes('period'), 'the command waits for the next period');
+      await until(() => stderr.includes('period'), 'the command waits for the next period', PATIENT_MS);
       await lock.mutex('job', { timeout: 30_000 }).withLock(() => sleep(2_000));
       const sinceMs = performance.now();
       await lock.forceRelease(null, RUN_MARKER);
@@ -141,7 +146,7 @@ describe('A job that several hosts start with redlock run', function () {
     await work.begun();
     first.child.kill('SIGKILL');
     const lock = await locks.open({ connections: addressesOf(masters) });
-    await until(async () => !(await lock.inspect(null, 'job')).isHeld, "the first host's lock has expired");
+    await until(async () => !(await lock.inspect(null, 'job')).isHeld, "the first host's lock has expired", PATIENT_MS);
     expect(await host('--skip --once-per 10m', 'echo again').ended).to.eql({ code: 0, output: '', errors: '' });
   });
 
@@ -153,7 +158,7 @@ describe('A job that several hosts start with redlock run', function () {
     const { child, ended } = host('--skip --once-per 10m --verbose --config lock.yml', 'echo done');
     let stderr = '';
     child.stderr?.on('data', (text: string) => (stderr += text));
-    await until(() => stderr !== '', 'the command has tried to connect');
+    await until(() => stderr !== '', 'the command has tried to connect', PATIENT_MS);
     await Promise.all(masters.map((master) => master.restartEmpty()));
     expect(await ended).to.include({ code: 0, output: 'done\n' });
   });

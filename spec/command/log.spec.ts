@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { bundle } from '../support/typescript';
 
 describe('The log of the redlock command', function () {
@@ -21,6 +21,7 @@ describe('The log of the redlock command', function () {
     await until(
       () => text.includes('could not be written\n'),
       'the queued lines and the count of dropped lines are written',
+      PATIENT_MS,
     );
     child.stdin.write('go\n');
     await once(child, 'close');

@@ -11,7 +11,7 @@ import { useWork } from './work';
 describe('The output of the redlock command', function () {
   this.timeout(300_000);
   const masters = useMasters(3);
-  const locks = useLocks();
+  const locks = useLocks(Infinity);
   const work = useWork();
   const start = useCommand(() => urisOf(masters));
   const run = (...args: readonly string[]): Promise<Ended> => start(args).ended;

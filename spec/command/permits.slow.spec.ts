@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { LockInfo, RedisLock } from '../../lib';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { addressesOf, useLocks, useMasters } from '../support/locks';
 import { urisOf, useCommand, type Ended } from './command';
 
@@ -10,7 +10,7 @@ describe('The redlock command with semaphores and read locks', function () {
   // Every command starts a Node process, which is slow on a busy machine.
   this.timeout(300_000);
   const masters = useMasters(3);
-  const locks = useLocks();
+  const locks = useLocks(Infinity);
   const start = useCommand(() => urisOf(masters));
   const run = (...args: readonly string[]): Promise<Ended> => start(args).ended;
   const open = (owner: string): Promise<RedisLock> =>
@@ -74,7 +74,7 @@ describe('The redlock command with semaphores and read locks', function () {
     const { child, ended } = start(['run', 'reports', '--places', '1', '--verbose', '--', 'echo', 'ran']);
     let printed = '';
     child.stderr?.on('data', (text: string) => (printed += text));
-    await until(() => printed.includes('waiting'), 'the command reports its wait');
+    await until(() => printed.includes('waiting'), 'the command reports its wait', PATIENT_MS);
     await lease.release();
     expect(await ended).to.include({ code: 0, output: 'ran\n' });
     expect(printed).to.match(/^redlock: waiting for the lock "reports", held by web-1 since \S+\n$/);

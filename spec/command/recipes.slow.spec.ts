@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { parse } from 'yaml';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { addressesOf, useLocks, useMasters } from '../support/locks';
 import { blocksOf, PAGES } from '../manual/pages';
 import { REDLOCK, urisOf, useCommand, type Ended } from './command';
@@ -31,7 +31,7 @@ interface CronJob {
 describe('The documented uses of the redlock command', function () {
   this.timeout(300_000);
   const masters = useMasters(3);
-  const locks = useLocks();
+  const locks = useLocks(Infinity);
   const work = useWork();
   const start = useCommand(() => urisOf(masters));
 
@@ -102,7 +102,11 @@ describe('The documented uses of the redlock command', function () {
     await work.begun();
     const second = run(`exec ${billing}`);
     const lock = await locks.open({ connections: addressesOf(masters) });
-    await until(async () => (await lock.inspect(null, 'billing')).waiters.length === 1, 'the other host waits');
+    await until(
+      async () => (await lock.inspect(null, 'billing')).waiters.length === 1,
+      'the other host waits',
+      PATIENT_MS,
+    );
     first.child.kill('SIGTERM');
     await work.begun(2);
     await first.ended;
@@ -126,9 +130,13 @@ describe('The documented uses of the redlock command', function () {
       }
     }
     const line = /^redlock: waiting for the lock "job", held by web-1 since \S+Z\r?\n$/;
-    await until(() => line.test(shown.terminal), 'the terminal shows who holds the lock');
-    await until(() => line.test(shown.verbose), 'the log shows it with --verbose');
-    await until(async () => (await lock.inspect(null, 'job')).waiters.length === 3, 'all three are waiting');
+    await until(() => line.test(shown.terminal), 'the terminal shows who holds the lock', PATIENT_MS);
+    await until(() => line.test(shown.verbose), 'the log shows it with --verbose', PATIENT_MS);
+    await until(
+      async () => (await lock.inspect(null, 'job')).waiters.length === 3,
+      'all three are waiting',
+      PATIENT_MS,
+    );
     await lock.releaseLock(null, 'job');
     await Promise.all(Object.values(commands).map(({ ended }) => ended));
     expect(shown.log).to.equal('done\n');

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { removeFolder } from '../support/removeFolder';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { addressesOf, useLocks, useMasters } from '../support/locks';
 import { REDLOCK, urisOf, useCommand, type Ended } from './command';
 
@@ -22,7 +22,7 @@ describe('The redlock command', function () {
   // Every command starts a Node process, which is slow on a busy machine.
   this.timeout(300_000);
   const masters = useMasters(3);
-  const locks = useLocks();
+  const locks = useLocks(Infinity);
   const start = useCommand(() => uris());
   let folder: string;
 
@@ -62,7 +62,7 @@ describe('The redlock command', function () {
   it('does not run the command if the lock is still busy at the timeout', async () => {
     const marker = join(folder, 'held');
     const holder = start(['run', 'job', ...shell(`echo > ${marker}; exec sleep 300`)]);
-    await until(() => existsSync(marker), 'the lock is held');
+    await until(() => existsSync(marker), 'the lock is held', PATIENT_MS);
     const { code, output, errors } = await run('run', 'job', '--timeout', '0', ...shell('echo never'));
     expect([code, output]).to.eql([75, '']);
     expect(errors).to.match(
@@ -78,7 +78,11 @@ describe('The redlock command', function () {
     const lock = await locks.open({ connections: addressesOf(masters) });
     await lock.acquireLock(null, 'job', 600_000);
     const { child, ended } = start(['run', 'job', ...shell('echo never')]);
-    await until(async () => (await lock.inspect(null, 'job')).waiters.length === 1, 'the command is waiting');
+    await until(
+      async () => (await lock.inspect(null, 'job')).waiters.length === 1,
+      'the command is waiting',
+      PATIENT_MS,
+    );
     child.kill('SIGINT');
     const { code, output } = await ended;
     expect([code, output]).to.eql([128 + 2, '']);
@@ -89,7 +93,7 @@ describe('The redlock command', function () {
     const { child, ended } = start(['run', 'job', '--verbose', ...shell('echo never')]);
     let errors = '';
     child.stderr?.on('data', (text: string) => (errors += text));
-    await until(() => /waiting for the lock.*\n/.test(errors), 'the command says that it is waiting');
+    await until(() => /waiting for the lock.*\n/.test(errors), 'the command says that it is waiting', PATIENT_MS);
     child.kill('SIGINT');
 
     expect(errors).to.include('waiting for the lock "job", held by another library, or by data that is not a lock\n');
@@ -118,7 +122,11 @@ describe('The redlock command', function () {
     const command = `{ ${holder} & ${wait(begun)}; ${waiter}; wait; } | (${wait(go)}; sleep 0.5; wc -c)`;
     const { ended } = start([command], uris(), ['sh', '-c']);
     const lock = await locks.open({ connections: addressesOf(masters) });
-    await until(async () => (await lock.inspect(null, 'job')).waiters.length > 0, 'the other command waits');
+    await until(
+      async () => (await lock.inspect(null, 'job')).waiters.length > 0,
+      'the other command waits',
+      PATIENT_MS,
+    );
     writeFileSync(go, '');
     const { output, errors } = await ended;
     expect([Number(output), errors]).to.eql([300_000, '']);
@@ -130,10 +138,10 @@ describe('The redlock command', function () {
     const { child, ended } = start(['run', 'job', ...shell(`${traps}; echo > ${marker}; while :; do sleep 0.1; done`)]);
     let output = '';
     child.stdout?.on('data', (text: string) => (output += text));
-    await until(() => existsSync(marker), 'the command has started');
+    await until(() => existsSync(marker), 'the command has started', PATIENT_MS);
     child.kill('SIGTSTP');
     child.kill('SIGQUIT');
-    await until(() => output === 'quit\n', 'the command has received SIGQUIT');
+    await until(() => output === 'quit\n', 'the command has received SIGQUIT', PATIENT_MS);
     child.kill('SIGUSR2');
     expect((await ended).code).to.equal(5);
   });
@@ -142,7 +150,7 @@ describe('The redlock command', function () {
     const [marker, log] = [join(folder, 'pid'), join(folder, 'log')];
     const worker = `trap "sleep 1; echo end >> ${log}; exit" TERM; echo > ${log}; while :; do sleep 0.1; done`;
     const { ended } = start(['run', 'job', ...shell(`echo $$ > ${marker}; sh -c '${worker}' >/dev/null 2>&1; true`)]);
-    await until(() => existsSync(log), 'the worker has started');
+    await until(() => existsSync(log), 'the worker has started', PATIENT_MS);
     const next = run('run', 'job', ...shell(`echo next >> ${log}`));
     process.kill(Number(readFileSync(marker, 'utf8')), 'SIGKILL');
     expect((await ended).code).to.equal(128 + 9);
@@ -155,9 +163,9 @@ describe('The redlock command', function () {
     const worker = `trap "" TERM; trap "exit" INT; echo > ${ready}; while :; do sleep 0.1; done`;
     const work = shell(`echo $$ > ${marker}; sh -c '${worker}' >/dev/null 2>&1; true`);
     const { child, ended } = start(['run', 'job', '--ttl', '6000000', ...work]);
-    await until(() => existsSync(ready), 'the worker has started');
+    await until(() => existsSync(ready), 'the worker has started', PATIENT_MS);
     child.kill('SIGTERM');
-    await until(() => !isRunning(Number(readFileSync(marker, 'utf8'))), 'the script has exited');
+    await until(() => !isRunning(Number(readFileSync(marker, 'utf8'))), 'the script has exited', PATIENT_MS);
     child.kill('SIGINT');
     expect((await ended).code).to.equal(128 + 15);
   });
@@ -168,7 +176,7 @@ describe('The redlock command', function () {
     const parent = `exec $(command -v setsid) sh -c "echo \\$\\$ > ${marker}; exec sleep 300"`;
     const work = shell(`(sleep 300 & ${parent}) >/dev/null 2>&1 & exec sleep 300`);
     const { child, ended } = start(['run', 'job', '--ttl', '6000000', ...work]);
-    await until(() => existsSync(marker) && readFileSync(marker, 'utf8') !== '', 'the parent has left');
+    await until(() => existsSync(marker) && readFileSync(marker, 'utf8') !== '', 'the parent has left', PATIENT_MS);
     try {
       child.kill('SIGTERM');
       expect((await ended).code).to.equal(128 + 15);
@@ -207,7 +215,7 @@ describe('The redlock command', function () {
     const [marker, end] = [join(folder, 'ready'), join(folder, 'end')];
     const work = shell(`echo > ${marker}; while [ ! -e ${end} ]; do sleep 0.1; done`);
     const { ended } = start(['run', 'job', '--once-per', '600000', '--retry', '--ttl', '6s', ...work]);
-    await until(() => existsSync(marker), 'the command has started');
+    await until(() => existsSync(marker), 'the command has started', PATIENT_MS);
     await Promise.all(masters.slice(1).map((master) => master.kill()));
     writeFileSync(end, '');
     const { errors } = await ended;
@@ -218,7 +226,7 @@ describe('The redlock command', function () {
   it('grants the lock to the next process after the TTL if the holder was killed', async () => {
     const marker = join(folder, 'held');
     const holder = start(['run', 'job', '--ttl', '2000', ...shell(`echo > ${marker}; exec sleep 10 >/dev/null 2>&1`)]);
-    await until(() => existsSync(marker), 'the lock is held');
+    await until(() => existsSync(marker), 'the lock is held', PATIENT_MS);
     holder.child.kill('SIGKILL');
     expect((await run('run', 'job', ...shell('echo next'))).output).to.equal('next\n');
   });
@@ -226,7 +234,7 @@ describe('The redlock command', function () {
   it('stops the command when the lock is lost', async () => {
     const marker = join(folder, 'pid');
     const { ended } = start(['run', 'job', '--ttl', '3000', ...shell(`echo $$ > ${marker}; exec sleep 300`)]);
-    await until(() => existsSync(marker) && readFileSync(marker, 'utf8') !== '', 'the command has started');
+    await until(() => existsSync(marker) && readFileSync(marker, 'utf8') !== '', 'the command has started', PATIENT_MS);
     await Promise.all(masters.map((master) => master.kill()));
     const { code, errors } = await ended;
     expect(code).to.equal(74);

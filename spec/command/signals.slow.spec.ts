@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { useMasters } from '../support/locks';
 import { REDLOCK, urisOf, useCommand } from './command';
 import { useWork } from './work';
@@ -107,7 +107,7 @@ describe('Signal handling in the redlock command', function () {
     const { child, ended } = shell('exec "$@" run job -- ./work');
     await work.begun();
     child.kill('SIGWINCH');
-    await until(() => work.logged().includes('WINCH'), 'the command has received SIGWINCH');
+    await until(() => work.logged().includes('WINCH'), 'the command has received SIGWINCH', PATIENT_MS);
     await ended;
   });
 

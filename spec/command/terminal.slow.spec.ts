@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { useMasters } from '../support/locks';
 import { REDLOCK, urisOf, useCommand } from './command';
 import { untilWatched } from './watched';
@@ -58,7 +58,7 @@ describe('At a terminal, the redlock command', function () {
     );
     await work.begun();
     type();
-    await until(() => work.logged().includes('stopped'), 'the shell has regained control');
+    await until(() => work.logged().includes('stopped'), 'the shell has regained control', PATIENT_MS);
     work.finish();
     await ended;
     expect(work.logged()).to.eql(['begin', 'stopped', 'end', '0']);
@@ -70,7 +70,7 @@ describe('At a terminal, the redlock command', function () {
     const { ended } = inTerminal(`trap : INT; ${redlock} run job -- ./work; echo $? >> log`, '\\003');
     await work.begun();
     type();
-    await until(() => work.logged().includes('INT'), 'the command has received the signal');
+    await until(() => work.logged().includes('INT'), 'the command has received the signal', PATIENT_MS);
     work.finish();
     await ended;
     expect(work.logged()).to.eql(['begin', 'INT', 'end', '0']);
@@ -87,10 +87,10 @@ describe('At a terminal, the redlock command', function () {
       it(`terminates a worker that closes its files and ${how}, on SIG${signal}`, async () => {
         const { ended } = inTerminal(`${redlock} run job -- ${command} < /dev/tty & echo $! > own; ${UNTIL_GO}`);
         await work.begun();
-        await until(() => redlockPid() > 0, 'the PID of redlock is known');
+        await until(() => redlockPid() > 0, 'the PID of redlock is known', PATIENT_MS);
         await untilWatched({ pid: redlockPid() });
         process.kill(redlockPid(), `SIG${signal}`);
-        await until(() => !work.isWorking(), 'the workers have exited');
+        await until(() => !work.isWorking(), 'the workers have exited', PATIENT_MS);
         expect(work.logged()).to.eql(['begin', 'TERM']);
         work.finish();
         type();
@@ -102,10 +102,10 @@ describe('At a terminal, the redlock command', function () {
     const job = `${redlock} run job -- sh -c "timeout 600 ./work; true"`;
     const { ended } = inTerminal(`bash --norc -ic '${job} & echo $! > own; ${UNTIL_GO}'`);
     await work.begun();
-    await until(() => redlockPid() > 0, 'the PID of redlock is known');
+    await until(() => redlockPid() > 0, 'the PID of redlock is known', PATIENT_MS);
     await untilWatched({ pid: redlockPid() });
     process.kill(-redlockPid(), 'SIGKILL');
-    await until(() => !work.isWorking(), 'the workers have exited');
+    await until(() => !work.isWorking(), 'the workers have exited', PATIENT_MS);
     expect(work.logged()).to.include('TERM');
     work.finish();
     type();
@@ -118,7 +118,7 @@ describe('At a terminal, the redlock command', function () {
     start([work.path, `${redlock} run job -- ./work`], undefined, ['sh', '-c', shell]);
     await work.begun();
     type();
-    await until(() => !work.isWorking(), 'the workers have exited');
+    await until(() => !work.isWorking(), 'the workers have exited', PATIENT_MS);
     expect(work.logged()).to.eql(['begin', 'HUP']);
   });
 });

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { addressesOf, useLocks, useMasters } from '../support/locks';
 import { REDLOCK, urisOf, useCommand } from './command';
 import { useWork } from './work';
@@ -12,7 +12,7 @@ const EVERYWHERE = `setsid ./work & timeout 600 ./work & ${REDLOCK.join(' ')} ru
 describe('The redlock command terminates every process of the job', function () {
   this.timeout(300_000);
   const masters = useMasters(3);
-  const locks = useLocks();
+  const locks = useLocks(Infinity);
   const work = useWork();
   const start = useCommand(() => urisOf(masters));
   const run = (before: string, ...args: readonly string[]): ReturnType<typeof start> =>
@@ -49,7 +49,7 @@ describe('The redlock command terminates every process of the job', function () 
     const { child, ended } = run('', '--ttl', '15000', '--', 'sh', '-c', EVERYWHERE);
     await work.begun(4);
     child.kill('SIGKILL');
-    await until(() => !work.isWorking(), 'the workers have exited');
+    await until(() => !work.isWorking(), 'the workers have exited', PATIENT_MS);
     const lock = await locks.open({ connections: addressesOf(masters) });
     expect((await lock.inspect(null, 'job')).isHeld, 'the lock outlasted the workers').to.equal(true);
     // The shells may print `Terminated` before or after the message.
@@ -87,14 +87,18 @@ describe('The redlock command terminates every process of the job', function () 
     // The loss of a master makes redlock log a warning.
     await masters[2]?.kill();
     let [renewals, lastMs] = [0, Infinity];
-    await until(async () => {
-      const remainingMs = (await lock.inspect(null, 'job')).holders[0]?.remainingMs ?? 0;
-      if (remainingMs > lastMs) renewals += 1;
-      lastMs = remainingMs;
-      return renewals === 3;
-    }, 'three renewals');
+    await until(
+      async () => {
+        const remainingMs = (await lock.inspect(null, 'job')).holders[0]?.remainingMs ?? 0;
+        if (remainingMs > lastMs) renewals += 1;
+        lastMs = remainingMs;
+        return renewals === 3;
+      },
+      'three renewals',
+      PATIENT_MS,
+    );
     work.finish();
-    await until(() => existsSync(join(work.path, 'code')), 'redlock has exited');
+    await until(() => existsSync(join(work.path, 'code')), 'redlock has exited', PATIENT_MS);
     writeFileSync(join(work.path, 'read'), '');
     expect([(await ended).code, readFileSync(join(work.path, 'code'), 'utf8')]).to.eql([0, '0\n']);
   });

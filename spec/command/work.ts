@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { removeFolder } from '../support/removeFolder';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 
 /** A folder with a worker script, `./work`, which logs what happens to it and runs until it is told to finish. */
 export interface WorkFolder {
@@ -52,6 +52,6 @@ export function useWork(): WorkFolder {
     isWorking: () => read('pids').some(isRunning),
     finish: () => writeFileSync(join(path, 'go'), ''),
     begun: (count = 1) =>
-      until(() => logged().filter((word) => word === 'begin').length >= count, 'the workers have started'),
+      until(() => logged().filter((word) => word === 'begin').length >= count, 'the workers have started', PATIENT_MS),
   };
 }

@@ -34,7 +34,9 @@ describe('While a lock is open, discovery', () => {
         ),
       );
     const references = References.fromTuples(Descriptor.fromString('app:discovery:x:y:1.0'), { resolveAll });
-    lock = await locks.open({ connection: { discovery_key: 'masters' } }, references);
+    // A replacement votes only after the previous membership has expired, which takes one guard.
+    const options = { restart_guard: 2_000 };
+    lock = await locks.open({ connection: { discovery_key: 'masters' }, options }, references);
     await untilFollowed();
   });
 

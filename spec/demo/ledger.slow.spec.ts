@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync 
 import { connect } from 'node:net';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { TYPESCRIPT } from '../support/typescript';
 
 const DEMO = join(__dirname, '../../examples/ledger/demo.ts');
@@ -104,7 +104,11 @@ describe('The ledger demo', function () {
 
     // The demo kills its masters when it exits, but does not wait for them.
     const codes = (): Promise<readonly unknown[]> => Promise.all(addresses.split(' ').map(connectionErrorCode));
-    await until(async () => (await codes()).every((code) => code === 'ECONNREFUSED'), 'the masters have exited');
+    await until(
+      async () => (await codes()).every((code) => code === 'ECONNREFUSED'),
+      'the masters have exited',
+      PATIENT_MS,
+    );
     expect(await codes()).to.have.length(5);
     expect(leftovers()).to.eql([]);
   });
@@ -143,7 +147,7 @@ class DemoRun {
 
   /** Waits until the output of the demo matches. */
   async prints(pattern: RegExp): Promise<RegExpExecArray> {
-    await until(() => pattern.test(this.output), `the demo prints ${pattern}`);
+    await until(() => pattern.test(this.output), `the demo prints ${pattern}`, PATIENT_MS);
     return pattern.exec(this.output) as RegExpExecArray;
   }
 

@@ -9,7 +9,7 @@ import { LOCK_USES } from '../support/lockUses';
 import { MasterConnection } from '../support/MasterConnection';
 import { RedisServer } from '../support/RedisServer';
 import { removeFolder } from '../support/removeFolder';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { ROOT } from './programs';
 
 export const ACL_FILE = join(ROOT, 'examples', 'redis', 'users.acl');
@@ -103,7 +103,7 @@ async function restartWithData(server: RedisServer): Promise<void> {
   const keys = ['app:one', 'app:two'];
   await asAdmin(server, 'EVAL', "redis.call('set', KEYS[1], 1) redis.call('set', KEYS[2], 1)", '2', ...keys);
   await server.restart();
-  await until(async () => (await as('probe', server, 'PING')) === 'PONG', 'the data is loaded');
+  await until(async () => (await as('probe', server, 'PING')) === 'PONG', 'the data is loaded', PATIENT_MS);
   assert.equal(await asAdmin(server, 'EXISTS', ...keys), 2, 'the writes of a script survive a restart');
 }
 

@@ -7,7 +7,7 @@ import { parse, parseAllDocuments } from 'yaml';
 import { RedisLock } from '../../lib';
 import { settingsOf } from '../support/Master';
 import { RedisServer } from '../support/RedisServer';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { ACL_FILE, allMastersReady, lockAsApp } from './aclFile';
 import { findProgram, ROOT } from './programs';
 
@@ -74,7 +74,7 @@ describe('examples/kubernetes/locks.yml', () => {
     const passesWith = (password: string): boolean =>
       passes(readinessProbe.exec.command, server, Object.fromEntries(env.map(({ name }) => [name, password])));
 
-    await until(() => passesWith('PROBE_PASSWORD'), 'the probe passes');
+    await until(() => passesWith('PROBE_PASSWORD'), 'the probe passes', PATIENT_MS);
     expect(passesWith('wrong')).to.equal(false);
     await server.kill();
     expect(passesWith('PROBE_PASSWORD')).to.equal(false);

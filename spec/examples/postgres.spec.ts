@@ -10,7 +10,7 @@ import type { RedisLock } from '../../lib';
 import { addressesOf, useLocks, useMasters } from '../support/locks';
 import { onProcessExit } from '../support/onProcessExit';
 import { removeFolder } from '../support/removeFolder';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { findProgram, ROOT } from './programs';
 
 /** PostgreSQL refuses to run as root, so root runs it as the user `nobody`. */
@@ -27,7 +27,7 @@ function startPostgres(folder: string): ChildProcess {
 
 describe('examples/fencing/postgres.ts on PostgreSQL', () => {
   const masters = useMasters(3);
-  const locks = useLocks();
+  const locks = useLocks(Infinity);
   let server: ChildProcess | undefined;
   let db: Pool;
 
@@ -38,7 +38,7 @@ describe('examples/fencing/postgres.ts on PostgreSQL', () => {
     db = new Pool({ host: folder, port: 5432, user: 'example', database: 'postgres' });
     server = startPostgres(folder);
     onProcessExit(() => server?.kill('SIGQUIT'));
-    await until(async () => (await db.query('SELECT 1')).rowCount === 1, 'PostgreSQL responds');
+    await until(async () => (await db.query('SELECT 1')).rowCount === 1, 'PostgreSQL responds', PATIENT_MS);
     await db.query(
       /CREATE TABLE .*;/.exec(readFileSync(join(ROOT, 'examples/fencing/postgres.ts'), 'utf8'))?.[0] ?? '',
     );
@@ -59,7 +59,7 @@ describe('examples/fencing/postgres.ts on PostgreSQL', () => {
       await new Promise<void>((resolve) => (resume = resolve));
       return `${body} ${text}`;
     });
-    await Promise.race([update, until(() => resume !== undefined, 'the report is read')]);
+    await Promise.race([update, until(() => resume !== undefined, 'the report is read', PATIENT_MS)]);
     return () => {
       resume?.();
       return update;

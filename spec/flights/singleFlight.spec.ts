@@ -7,7 +7,16 @@ import {
   InvalidStateException,
 } from 'pip-services4-commons-node';
 import { singleFlight, type Flight, type RedisLock } from '../../lib';
-import { addressesOf, GENEROUS_TIMEOUTS, LONG, thrownBy, useLocks, useMasters, useProxies } from '../support/locks';
+import {
+  addressesOf,
+  DEFAULT_TTL_MS,
+  GENEROUS_TIMEOUTS,
+  LONG,
+  thrownBy,
+  useLocks,
+  useMasters,
+  useProxies,
+} from '../support/locks';
 import { until } from '../support/until';
 
 /** A cache with one value, whose computations end when the test says so. */
@@ -29,7 +38,7 @@ class Cache {
 }
 
 describe('singleFlight', () => {
-  const locks = useLocks();
+  const locks = useLocks(DEFAULT_TTL_MS);
   const masters = useMasters(3);
   const host = (options: object = {}): RedisLock =>
     locks.create({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } });

@@ -2,12 +2,12 @@ import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import { permitKey, semaphoreOf } from '../../lib/protocol/lockKinds';
 import { tokenFactory } from '../../lib/protocol/token';
-import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
+import { addressesOf, DEFAULT_TTL_MS, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
 
 for (const size of [1, 3]) {
   describe(`Inspecting and releasing a semaphore on ${size === 1 ? 'one master' : `${size} masters`}`, () => {
-    const locks = useLocks();
+    const locks = useLocks(DEFAULT_TTL_MS);
     const masters = useMasters(size);
     const open = (owner: string): Promise<RedisLock> =>
       locks.open({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, owner, key_prefix: 'app:' } });

@@ -9,6 +9,7 @@ import {
   existsOnAll,
   existsOnNone,
   LONG,
+  postponeExpiry,
   thrownBy,
   useLocks,
   useMasters,
@@ -95,6 +96,8 @@ describe('A lease while masters fail', function () {
       await untilRenewed(lease);
 
       expect({ isValid: lease.isValid(), isLost: isLost(lease) }).to.eql({ isValid: true, isLost: false });
+      // The faulty master is left out, because the library does not release a lock there once its TTL has passed.
+      await postponeExpiry(masters.slice(0, -1), 'key');
       expect((await lease.release()).kind).to.equal('released');
       await itemAt(masters, -1).resume();
       await itemAt(masters, -1).start();
@@ -121,6 +124,7 @@ describe('A lease while masters fail', function () {
     expect(new Set(foundWaiting)).to.eql(new Set([null]));
     expect(isLost(lease)).to.equal(false);
     await until(() => isReady(lock), 'all masters are ready');
+    await postponeExpiry(masters, 'key');
     expect((await lease.release()).kind).to.equal('released');
     await until(isNowhere, 'no master has the lock');
   });
@@ -129,6 +133,7 @@ describe('A lease while masters fail', function () {
     const lock = await open();
     const lease = await acquireEverywhere(lock, TTL_MS, true);
     const lost = untilLost(lease);
+    await itemAt(masters, 0).command('CONFIG', 'RESETSTAT');
     await Promise.all(masters.slice(1).map((master) => master.command('DEL', 'key')));
     await lost;
 
@@ -136,7 +141,9 @@ describe('A lease while masters fail', function () {
     // Check the reason, because a lease that merely expires is also reported as LOCK_LOST.
     expect(lease.signal.reason).to.include({ code: 'LOCK_LOST' });
     expect(String(lease.signal.reason)).to.include('no longer holds it');
-    await until(isNowhere, 'no master has the lock');
+    // The key would soon expire anyway, so wait for the deletion itself.
+    const stats = async (): Promise<string> => String(await itemAt(masters, 0).command('INFO', 'commandstats'));
+    await until(async () => (await stats()).includes('cmdstat_del:'), 'the first master has released the lock');
     expect(await masters[0]?.command('EXISTS', 'key')).to.equal(0);
   });
 
@@ -191,6 +198,7 @@ describe('A lease while masters fail', function () {
     await until(() => lease.remaining() > remainingMs, 'the lease is renewed');
 
     expect(isLost(lease)).to.equal(false);
+    await postponeExpiry(masters, 'key');
     expect((await lease.release()).kind).to.equal('released');
     await until(() => isReady(lock), 'all masters are ready');
     await until(isNowhere, 'no master has the lock');

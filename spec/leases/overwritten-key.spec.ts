@@ -15,7 +15,7 @@ const OVERWRITE: Readonly<Record<string, string>> = {
 };
 
 describe('A lease whose key is overwritten', () => {
-  const locks = useLocks();
+  const locks = useLocks(LONG);
   const masters = useMasters(3);
   const acquire = async (lock: RedisLock, ttlMs: number): Promise<Lease> => {
     const lease = await lock.acquireLease('123', 'key', ttlMs);

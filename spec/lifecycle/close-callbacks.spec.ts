@@ -13,7 +13,7 @@ import { addressesOf, existsOnAll, existsOnNone, thrownBy, useLocks, useMasters 
 const LONG = 30_000;
 
 describe('A holder whose instance is closed', () => {
-  const locks = useLocks();
+  const locks = useLocks(LONG);
   const masters = useMasters(3);
   const open = (options: object = {}): Promise<RedisLock> =>
     locks.open({ connections: addressesOf(masters), options: { retries: -1, retry_timeout: 10, ...options } });

@@ -3,14 +3,23 @@ import { expect } from 'chai';
 import { ConflictException, ConnectionException, InvalidStateException } from 'pip-services4-commons-node';
 import { RedisLock } from '../../lib';
 import { LIFECYCLE } from '../../lib/api/internalMembers';
-import { addressesOf, collectWarnings, LONG, thrownBy, useLocks, useMasters, useProxies } from '../support/locks';
+import {
+  addressesOf,
+  collectWarnings,
+  DEFAULT_TTL_MS,
+  LONG,
+  thrownBy,
+  useLocks,
+  useMasters,
+  useProxies,
+} from '../support/locks';
 import { until } from '../support/until';
 import { inBackground, promptly, rejectionOf } from '../support/waiting';
 
 const CONNECT_TIMEOUT_MS = 200;
 
 describe('The first call while Redis is not up yet', () => {
-  const locks = useLocks();
+  const locks = useLocks(DEFAULT_TTL_MS);
   const masters = useMasters(1);
   const proxies = useProxies(masters);
   const proxy = () => proxies[0] ?? expect.fail('there is no proxy');

@@ -33,7 +33,7 @@ describe('The runbook', () => {
 describe('The output in the runbook', function () {
   this.timeout(300_000);
   const masters = useMasters(3);
-  const locks = useLocks();
+  const locks = useLocks(Infinity);
   const start = useCommand(() => '');
   const transcripts = blocksOf(PAGE).filter(({ language }) => language === 'console');
   let folder: string;

@@ -4,10 +4,19 @@ import { spy } from 'sinon';
 import type { FencedLease, Lease, Locker, LockerOptions, RedisLock } from '../../lib';
 import { Renewer } from '../../lib/lease/Renewer';
 import { until } from '../support/until';
-import { addressesOf, existsOnNone, LONG, thrownBy, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import {
+  addressesOf,
+  DEFAULT_TTL_MS,
+  existsOnNone,
+  LONG,
+  thrownBy,
+  GENEROUS_TIMEOUTS,
+  useLocks,
+  useMasters,
+} from '../support/locks';
 
 describe('A mutex', () => {
-  const locks = useLocks();
+  const locks = useLocks(DEFAULT_TTL_MS);
   const masters = useMasters(3);
   const create = (options: object = {}): RedisLock =>
     locks.create({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } });

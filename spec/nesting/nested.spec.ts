@@ -7,13 +7,22 @@ import { ConflictException, InvalidStateException } from 'pip-services4-commons-
 import type { Lease, RedisLock } from '../../lib';
 import { forkTypescript } from '../support/typescript';
 import { until } from '../support/until';
-import { addressesOf, existsOnNone, LONG, thrownBy, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import {
+  addressesOf,
+  DEFAULT_TTL_MS,
+  existsOnNone,
+  LONG,
+  thrownBy,
+  GENEROUS_TIMEOUTS,
+  useLocks,
+  useMasters,
+} from '../support/locks';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
 describe('A mutex call inside withLock', () => {
-  const locks = useLocks();
+  const locks = useLocks(DEFAULT_TTL_MS);
   const masters = useMasters(3);
   const create = (options: object = {}): RedisLock =>
     locks.create({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } });

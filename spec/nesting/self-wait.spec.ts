@@ -1,10 +1,18 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import { until } from '../support/until';
-import { addressesOf, collectWarnings, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
+import {
+  addressesOf,
+  collectWarnings,
+  DEFAULT_TTL_MS,
+  GENEROUS_TIMEOUTS,
+  LONG,
+  useLocks,
+  useMasters,
+} from '../support/locks';
 
 describe('A call without a time limit that waits for its own caller', () => {
-  const locks = useLocks();
+  const locks = useLocks(DEFAULT_TTL_MS);
   const masters = useMasters(1);
   let warnings: string[] = [];
   let lock: RedisLock;

@@ -5,7 +5,7 @@ import { addressesOf, LONG, thrownBy, useLocks, collectWarnings } from '../suppo
 import { RedisServer } from '../support/RedisServer';
 import { TcpSwitch } from '../support/TcpSwitch';
 import { useSlowRecoveries } from '../support/slowRecoveries';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 
 describe('The masters of a lock', () => {
   const locks = useLocks();
@@ -139,6 +139,7 @@ describe('The masters of a lock', () => {
       await until(
         async () => String(await serverAt(2).command('INFO', 'replication')).includes('master_link_status:up'),
         'the data is copied',
+        PATIENT_MS,
       );
       await serverAt(2).command('REPLICAOF', 'NO', 'ONE');
       tcpSwitch.cut();

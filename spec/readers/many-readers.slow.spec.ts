@@ -2,11 +2,11 @@ import { expect } from 'chai';
 import type { Lease, RedisLock } from '../../lib';
 import { ACQUIRE_MUTEX } from '../../lib/protocol/lockKinds';
 import { tokenFactory } from '../../lib/protocol/token';
-import { addressesOf, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
 import { COMMITS, releasedVersion } from '../upgrades/releasedVersions';
 
-const TTL_MS = 30_000;
+const TTL_MS = LONG;
 const SHARED = { shared: true, timeout: TTL_MS } as const;
 const READER_EXPIRIES = 'redlock:waiting:redlock:waiting:redlock:waiting:prices';
 const INDEX = `redlock:waiting:${READER_EXPIRIES}`;

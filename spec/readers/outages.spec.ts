@@ -13,7 +13,7 @@ const LONG_MS = 600_000;
 
 describe('Read locks', () => {
   const masters = useMasters(3);
-  const locks = useLocks();
+  const locks = useLocks(TTL_MS);
 
   it('are not granted if another program holds the key, even with an empty value', async () => {
     for (const master of masters) await master.command('SET', 'prices', '', 'PX', TTL_MS);

@@ -13,7 +13,7 @@ for (const size of [1, 3]) {
   describe(`Readers and writers on ${size} masters`, function () {
     this.timeout(60_000);
     const masters = useMasters(size);
-    const locks = useLocks();
+    const locks = useLocks(TTL_MS);
     const open = (): Promise<RedisLock> =>
       locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
 

@@ -4,7 +4,7 @@ import type { RedisServer } from '../support/RedisServer';
 import { replicate } from '../support/replicate';
 import { useSlowRecoveries } from '../support/slowRecoveries';
 import { TcpSwitch } from '../support/TcpSwitch';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { Contender } from './fixtures/Contender';
 import { acquireWithout, attempt, openSettled, serverAt, statesOf, useServerProxies, useServers } from './setup';
 
@@ -55,10 +55,14 @@ describe('A replica that is restarted as a master', function () {
           'the replica has the guard record',
         );
         // Until its first rewrite has finished, the replica's append-only file lacks the data that it has received.
-        await until(async () => {
-          const info = String(await replica?.command('INFO', 'persistence'));
-          return info.includes('aof_rewrite_in_progress:0') && info.includes('aof_rewrite_scheduled:0');
-        }, 'the replica has written its append-only file');
+        await until(
+          async () => {
+            const info = String(await replica?.command('INFO', 'persistence'));
+            return info.includes('aof_rewrite_in_progress:0') && info.includes('aof_rewrite_scheduled:0');
+          },
+          'the replica has written its append-only file',
+          PATIENT_MS,
+        );
         await replica?.restart();
         const lease = await acquireWithout(holder, servers.slice(2, 3), 'job');
         // New connections go to the replica, while the holder stays connected to the old master.
@@ -131,7 +135,7 @@ describe('A master that restarts empty', function () {
       await serverAt(servers, 0).restartEmpty();
       const hasStartedCopying = async (): Promise<boolean> =>
         String(await sources[0]?.command('INFO', 'commandstats')).includes('cmdstat_scan');
-      await until(hasStartedCopying, 'the distant process has started copying locks');
+      await until(hasStartedCopying, 'the distant process has started copying locks', PATIENT_MS);
       const near = await locks.open({ connections: addressesOf(proxies), options });
 
       await until(() => statesOf(near)[0] === 'ready', 'the master votes again');

@@ -5,6 +5,7 @@ import {
   existsOnAll,
   existsOnNone,
   GENEROUS_TIMEOUTS,
+  postponeExpiry,
   useLocks,
   useMasters,
   valuesOn,
@@ -73,6 +74,7 @@ describe('Three masters that lose their data in turn, each after the previous on
 
       expect({ isValid: lease.isValid(), isLost: signal.aborted }).to.deep.equal({ isValid: true, isLost: false });
       expect(await other.tryAcquireLock('123', 'held', TTL_MS)).to.equal(false);
+      await postponeExpiry(masters, 'held');
       expect((await lease.release()).kind).to.equal('released');
       await until(() => existsOnNone(masters, 'held'), 'no master has the lock');
     });

@@ -8,7 +8,7 @@ const TTL_MS = 30_000;
 describe('Semaphores and read-write locks', function () {
   this.timeout(60_000);
   const masters = useMasters(3);
-  const locks = useLocks();
+  const locks = useLocks(TTL_MS);
   const create = () => locks.create({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
 
   it('offer the methods of a mutex on a semaphore', async () => {

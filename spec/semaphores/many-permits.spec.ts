@@ -1,11 +1,11 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import { permitKey } from '../../lib/protocol/lockKinds';
-import { addressesOf, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
 import { releasedVersion } from '../upgrades/releasedVersions';
 
-const TTL_MS = 30_000;
+const TTL_MS = LONG;
 const PERMITS = 60;
 const WAIT_FOR_PERMIT = { places: PERMITS, timeout: TTL_MS } as const;
 

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
-import { addressesOf, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
 
-const TTL_MS = 30_000;
+const TTL_MS = LONG;
 const PERMITS = 3;
 const CLIENTS = 8;
 const ROUNDS = 20;

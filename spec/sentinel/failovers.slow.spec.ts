@@ -6,7 +6,7 @@ import { admissionOf, incarnationOf, guardStateOf } from '../support/guardRecord
 import { RedisServer } from '../support/RedisServer';
 import { replicate } from '../support/replicate';
 import { SentinelServer } from '../support/SentinelServer';
-import { until } from '../support/until';
+import { PATIENT_MS, limitToBeat, until } from '../support/until';
 
 const TTL_MS = 8_000;
 /** Longer than the test timeout, so a master that votes cannot have waited for it. */
@@ -17,7 +17,7 @@ const ARGS = ['--repl-diskless-sync-delay', '0', '--min-replicas-max-lag', '10']
 describe('After a Sentinel failover', function () {
   this.timeout(300_000);
 
-  const locks = useLocks();
+  const locks = useLocks(LONG_GUARD_MS);
   /** The servers of each replication group, starting with its initial master. */
   let groups: readonly (readonly RedisServer[])[] = [];
   let sentinel: SentinelServer | null = null;
@@ -36,11 +36,15 @@ describe('After a Sentinel failover', function () {
     // By default, the Sentinel waits ten seconds before it demotes an old master. Only Redis 7 and later can shorten
     // this.
     await sentinelCommand('SENTINEL', 'DEBUG', 'PUBLISH-PERIOD', 200, 'INFO-PERIOD', 200).catch(() => {});
-    await until(async () => {
-      const replicaReports = await Promise.all(NAMES.map((name) => sentinelCommand('SENTINEL', 'REPLICAS', name)));
-      const following = replicaReports.map((items) => String(items).split('master-link-status,ok').length - 1);
-      return following.join() === [replicas, 1, 1].join();
-    }, 'the Sentinel knows the replicas');
+    await until(
+      async () => {
+        const replicaReports = await Promise.all(NAMES.map((name) => sentinelCommand('SENTINEL', 'REPLICAS', name)));
+        const following = replicaReports.map((items) => String(items).split('master-link-status,ok').length - 1);
+        return following.join() === [replicas, 1, 1].join();
+      },
+      'the Sentinel knows the replicas',
+      PATIENT_MS,
+    );
   };
   afterEach('stop the servers', async () => {
     await sentinel?.stop();
@@ -59,6 +63,7 @@ describe('After a Sentinel failover', function () {
     until(
       async () => (await sentinelCommand('SENTINEL', 'FAILOVER', name)) === 'OK',
       'the Sentinel has begun a failover',
+      PATIENT_MS,
     );
   /** Makes the Sentinel detect quickly that the first group's master is down. */
   const enableFastFailover = (): Promise<unknown> =>
@@ -80,14 +85,18 @@ describe('After a Sentinel failover', function () {
     (await replicationOf(server)).includes('role:master');
   /** Waits until a promoted replica has been admitted in an incarnation of its own, and all masters are ready. */
   const untilVoting = (items: readonly RedisLock[], promoted: RedisServer): Promise<void> =>
-    until(async () => {
-      const promotedFrom = (await guardStateOf(promoted))?.promotedFrom ?? '';
-      const isOwnState =
-        promotedFrom !== '' && (await replicationOf(promoted)).includes(`master_replid2:${promotedFrom}`);
-      return (
-        isOwnState && (await isMaster(promoted)) && (await admissionOf(promoted)) === 'admitted' && areReady(items)
-      );
-    }, 'the promoted replica votes');
+    until(
+      async () => {
+        const promotedFrom = (await guardStateOf(promoted))?.promotedFrom ?? '';
+        const isOwnState =
+          promotedFrom !== '' && (await replicationOf(promoted)).includes(`master_replid2:${promotedFrom}`);
+        return (
+          isOwnState && (await isMaster(promoted)) && (await admissionOf(promoted)) === 'admitted' && areReady(items)
+        );
+      },
+      'the promoted replica votes',
+      limitToBeat(LONG_GUARD_MS),
+    );
 
   /** Acquires and releases unrelated locks in a loop until it is stopped. */
   const load = (lock: RedisLock, name: string): { served: number; stop: () => Promise<readonly unknown[]> } => {
@@ -124,7 +133,7 @@ describe('After a Sentinel failover', function () {
       const [promoted, demoted] = (await isMaster(serverAt(group, 0))) ? [1, 0] : [0, 1];
       await failOver(NAMES[group] ?? '');
       await untilVoting(items, serverAt(group, promoted));
-      await until(async () => !(await isMaster(serverAt(group, demoted))), 'the old master is demoted');
+      await until(async () => !(await isMaster(serverAt(group, demoted))), 'the old master is demoted', PATIENT_MS);
       expect(lease.isValid()).to.equal(true);
       expect(loads.every(({ served }, index) => served > (before[index] ?? 0))).to.equal(true);
     }
@@ -180,12 +189,16 @@ describe('After a Sentinel failover', function () {
     const allowPromotionOf = async (server: RedisServer): Promise<void> => {
       for (const candidate of [first, second, third])
         await candidate.command('CONFIG', 'SET', 'replica-priority', +(candidate === server));
-      await until(async () => {
-        const replicaReports = (await sentinelCommand('SENTINEL', 'REPLICAS', NAMES[0])) as readonly unknown[];
-        const hasExpectedPriority = (text: string): boolean =>
-          text.includes(`,slave-priority,${+text.includes(`,port,${server.port},`)},`);
-        return replicaReports.length === 2 && replicaReports.map(String).every(hasExpectedPriority);
-      }, 'the Sentinel knows which replica it may promote');
+      await until(
+        async () => {
+          const replicaReports = (await sentinelCommand('SENTINEL', 'REPLICAS', NAMES[0])) as readonly unknown[];
+          const hasExpectedPriority = (text: string): boolean =>
+            text.includes(`,slave-priority,${+text.includes(`,port,${server.port},`)},`);
+          return replicaReports.length === 2 && replicaReports.map(String).every(hasExpectedPriority);
+        },
+        'the Sentinel knows which replica it may promote',
+        PATIENT_MS,
+      );
     };
     await allowPromotionOf(second);
     const lock = await open(LONG_GUARD_MS);

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { ConfigException, ConnectionException } from 'pip-services4-commons-node';
 import type { References, RedisLock } from '../../lib';
-import { thrownBy, useLocks, collectWarnings } from '../support/locks';
+import { postponeExpiry, thrownBy, useLocks, collectWarnings } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
 import { replicate } from '../support/replicate';
 import { SentinelServer } from '../support/SentinelServer';
@@ -130,8 +130,10 @@ describe('Masters behind Sentinels', function () {
 
     expect(failures).to.deep.equal([]);
     expect(lease.isValid()).to.equal(true);
+    const primaries = [replica, serversOf(1)[0], serversOf(2)[0]];
+    await postponeExpiry(primaries, 'held');
     expect((await lease.release()).kind).to.equal('released');
-    for (const server of [replica, serversOf(1)[0], serversOf(2)[0]]) {
+    for (const server of primaries) {
       await until(async () => (await server.command('EXISTS', 'held')) === 0, 'the lock is released');
     }
   });

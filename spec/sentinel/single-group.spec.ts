@@ -4,7 +4,7 @@ import { useLocks } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
 import { replicate } from '../support/replicate';
 import { SentinelServer } from '../support/SentinelServer';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 
 /** Longer than any test, so that no key is freed by its expiry. */
 const TTL = 600_000;
@@ -17,7 +17,7 @@ const POLL_ONLY = '+sentinel|get-master-addr-by-name +sentinel|master';
 
 describe('A single Sentinel group', function () {
   this.timeout(3 * FAILOVER_MS);
-  const locks = useLocks();
+  const locks = useLocks(TTL);
   let master: RedisServer;
   let replica: RedisServer;
   const sentinels: SentinelServer[] = [];
@@ -120,7 +120,7 @@ describe('A single Sentinel group', function () {
       String(await configured.command('SENTINEL', 'SENTINELS', NAME)).includes(`port,${other.port}`);
     await until(knowsPeer, 'the Sentinels know each other', FAILOVER_MS);
     const lock = await open(configured);
-    await until(async () => (await subscribersOf(other)) === 1, 'the lock uses the other Sentinel');
+    await until(async () => (await subscribersOf(other)) === 1, 'the lock uses the other Sentinel', PATIENT_MS);
 
     await configured.kill();
     await other.command('SENTINEL', 'FAILOVER', NAME);

@@ -5,7 +5,7 @@ import { onProcessExit } from './onProcessExit';
 import { freePort } from './freePort';
 import { settingsOf, uriOf, type Master, type MasterOptions } from './Master';
 import { sendCommand } from './MasterConnection';
-import { until } from './until';
+import { PATIENT_MS, until } from './until';
 
 const FILE = join(__dirname, '../../docker/docker-compose.test.yml');
 // Each process has its own project, so that it shares no container with other runs or with the development masters.
@@ -91,7 +91,7 @@ export class ComposeMaster implements Master {
   async start(): Promise<void> {
     if (this.state !== 'dead') return;
     await awaitCompose(execCompose('start', [this.service], options()));
-    await until(async () => (await this.command('PING')) === 'PONG', `${this.service} responds`);
+    await until(async () => (await this.command('PING')) === 'PONG', `${this.service} responds`, PATIENT_MS);
     this.state = 'running';
   }
 

@@ -9,6 +9,7 @@ import { gate } from '../support/gate';
 import {
   addressesOf,
   collectWarnings,
+  DEFAULT_TTL_MS,
   GENEROUS_TIMEOUTS,
   LONG,
   thrownBy,
@@ -23,7 +24,7 @@ const WAIT = 'redlock wait';
 const HOLD = 'redlock hold';
 
 describe('The OpenTelemetry spans', () => {
-  const locks = useLocks();
+  const locks = useLocks(DEFAULT_TTL_MS);
   const masters = useMasters(1);
   const sdk = useSdk();
   let warnings: string[];

@@ -8,7 +8,7 @@ import { freePort } from '../support/freePort';
 import { collectWarnings, GENEROUS_TIMEOUTS, thrownBy, useLocks } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
 import { SentinelServer } from '../support/SentinelServer';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 
 const pathOf = (file: string): string => join(__dirname, 'certificates', file);
 const TRUST_AUTHORITY = `ssl_ca_certs=${encodeURIComponent(pathOf('authority.crt'))}`;
@@ -86,7 +86,11 @@ describe('A cluster whose certificate has a host name, while its node announces 
     ];
     node = await RedisServer.start({ args: toArgs([...tlsSettings(port, 'named'), ...cluster]) });
     await node.command('CLUSTER', 'ADDSLOTSRANGE', 0, 16_383);
-    await until(async () => String(await node.command('CLUSTER', 'INFO')).includes('state:ok'), 'the cluster is up');
+    await until(
+      async () => String(await node.command('CLUSTER', 'INFO')).includes('state:ok'),
+      'the cluster is up',
+      PATIENT_MS,
+    );
   });
   after(async () => {
     for (const client of clients) client.disconnect();

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import { GUARD_KEY } from '../../lib/protocol/constants';
 import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
-import { until } from '../support/until';
+import { PATIENT_MS, until } from '../support/until';
 import { COMMITS, releasedVersion, type Commit } from './releasedVersions';
 
 for (const commit of COMMITS) describeVersion(commit);
@@ -64,6 +64,7 @@ function describeVersion(commit: Commit): void {
         await until(
           async () => (await holder.inspect(null, 'key')).waiters.length === 1,
           'the other process is waiting',
+          PATIENT_MS,
         );
         await holder.releaseLock(null, 'key');
         await waiting;

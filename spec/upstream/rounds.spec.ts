@@ -6,9 +6,9 @@ import { Descriptor, RedisLock, References } from '../../lib';
 import type { Master } from '../support/Master';
 import { startMasters } from '../support/masters';
 import { TcpProxy } from '../support/TcpProxy';
-import { until } from '../support/until';
+import { LONG, until } from '../support/until';
 
-const TTL_MS = 10_000;
+const TTL_MS = LONG;
 const FOREIGN_TOKEN = 'the token of another';
 /** Long enough to read the masters between two attempts on a busy machine. */
 const RETRY_DELAY_MS = 2500;

@@ -10,11 +10,11 @@ import { Descriptor, RedisLock, References } from '../../lib';
 import { Connection } from '../../lib/master/connection/Connection';
 import type { Master as BenchMaster } from '../support/Master';
 import { startMasters } from '../support/masters';
-import { until } from '../support/until';
+import { LONG, until } from '../support/until';
 
 const run = promisify(execFile);
 const ROOT = join(__dirname, '../..');
-const TTL_MS = 10_000;
+const TTL_MS = LONG;
 const NODE_TIMEOUT_MS = 300;
 const ONCE = { retryCount: 0 };
 /** Makes a client reject immediately while its master is down, so that only redlock can delay the result. */

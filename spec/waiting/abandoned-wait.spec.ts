@@ -1,11 +1,11 @@
 import { expect } from 'chai';
 import type { MasterStatus, RedisLock } from '../../lib';
-import { addressesOf, LONG, useLocks, useMasters, useProxies } from '../support/locks';
+import { addressesOf, DEFAULT_TTL_MS, LONG, useLocks, useMasters, useProxies } from '../support/locks';
 import { inBackground, channelsOn, untilWaiting } from '../support/waiting';
 import { until } from '../support/until';
 
 describe('A writer that gives up while its connections are broken', () => {
-  const locks = useLocks();
+  const locks = useLocks(DEFAULT_TTL_MS);
   const masters = useMasters(3);
   const proxies = useProxies(masters);
 

@@ -1,13 +1,22 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import { until } from '../support/until';
-import { addressesOf, existsOnNone, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters, useProxies } from '../support/locks';
+import {
+  addressesOf,
+  DEFAULT_TTL_MS,
+  existsOnNone,
+  GENEROUS_TIMEOUTS,
+  LONG,
+  useLocks,
+  useMasters,
+  useProxies,
+} from '../support/locks';
 import { acquireEverywhere, inBackground, NO_POLLING, promptly, untilWaiting } from '../support/waiting';
 
 describe('A caller for whom the lock is available', () => {
   const masters = useMasters(1);
   const proxies = useProxies(masters);
-  const locks = useLocks();
+  const locks = useLocks(DEFAULT_TTL_MS);
   const open = (options: object = {}): Promise<RedisLock> =>
     locks.open({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } });
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import { sleep } from '../../lib/time/sleep';
 import { until } from '../support/until';
-import { addressesOf, LONG, useLocks, useMasters } from '../support/locks';
+import { addressesOf, DEFAULT_TTL_MS, LONG, useLocks, useMasters } from '../support/locks';
 import { acquireEverywhere, inBackground, NO_POLLING, promptly, untilWaiting } from '../support/waiting';
 
 /** How long a caller holds a single key. */
@@ -10,7 +10,7 @@ const HELD_MS = 120;
 
 for (const size of [1, 3]) {
   describe(`A waiter for several keys, on ${size} masters`, () => {
-    const locks = useLocks();
+    const locks = useLocks(DEFAULT_TTL_MS);
     const masters = useMasters(size);
 
     const open = (): Promise<RedisLock> => locks.open({ connections: addressesOf(masters), options: NO_POLLING });

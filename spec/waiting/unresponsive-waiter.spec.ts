@@ -11,7 +11,7 @@ const SHARED = { shared: true, timeout: LONG_MS } as const;
 
 describe('A waiting writer', () => {
   const masters = useMasters(3);
-  const locks = useLocks();
+  const locks = useLocks(TTL_MS);
   const open = (options: object = {}): Promise<RedisLock> =>
     locks.open({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } });
 

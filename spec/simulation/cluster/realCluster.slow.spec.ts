@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { freePort } from '../../support/freePort';
 import { RedisServer } from '../../support/RedisServer';
-import { until } from '../../support/until';
+import { PATIENT_MS, until } from '../../support/until';
 import { ClusterCounterpart } from '../comparison/ClusterCounterpart';
 import type { Word } from '../comparison/Operation';
 
@@ -41,10 +41,14 @@ describe('A node of the simulated Redis Cluster', () => {
     for (const [index, server] of servers.entries()) await server.command('CLUSTER', 'SET-CONFIG-EPOCH', index + 1);
     const port = /@(\d+)/.exec(String(await second.command('CLUSTER', 'NODES')))?.[1] ?? '';
     await first.command('CLUSTER', 'MEET', second.host, second.port, port);
-    await until(async () => {
-      const replies = await Promise.all(servers.map((server) => server.command('CLUSTER', 'INFO')));
-      return replies.every((text) => String(text).includes('cluster_state:ok'));
-    }, 'the cluster is up');
+    await until(
+      async () => {
+        const replies = await Promise.all(servers.map((server) => server.command('CLUSTER', 'INFO')));
+        return replies.every((text) => String(text).includes('cluster_state:ok'));
+      },
+      'the cluster is up',
+      PATIENT_MS,
+    );
   });
 
   after(() => Promise.all(servers.map((server) => server.stop())));

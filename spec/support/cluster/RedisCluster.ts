@@ -1,5 +1,5 @@
 import { serverBinary } from '../masterSource';
-import { until } from '../until';
+import { PATIENT_MS, until } from '../until';
 import { ClusterNode } from './ClusterNode';
 import { parseNodes, type NodeView } from './clusterView';
 
@@ -79,11 +79,15 @@ export class RedisCluster {
   async waitUntilUp(): Promise<void> {
     // Nodes gossip twice per node timeout, so a short timeout makes them converge sooner.
     if (!this.hasFastFailover) await this.configure(FAST_GOSSIP);
-    await until(async () => {
-      const { connected } = this;
-      if (!agree(await Promise.all(connected.map(viewOf)), connected)) return false;
-      return (await Promise.all(connected.map(isServing))).every(Boolean);
-    }, 'the cluster is up');
+    await until(
+      async () => {
+        const { connected } = this;
+        if (!agree(await Promise.all(connected.map(viewOf)), connected)) return false;
+        return (await Promise.all(connected.map(isServing))).every(Boolean);
+      },
+      'the cluster is up',
+      PATIENT_MS,
+    );
     if (!this.hasFastFailover) await this.configure(STABLE);
   }
 
@@ -114,13 +118,17 @@ export class RedisCluster {
    */
   async failOver(replica: ClusterNode): Promise<void> {
     const hasTakenOver = async (): Promise<boolean> => String(await replica.command('ROLE')).startsWith('master');
-    await until(async () => {
-      if (await hasTakenOver()) return true;
-      // The replica gives up after five seconds, which may be too little on a busy machine, so this retries.
-      await replica.command('CLUSTER', 'FAILOVER');
-      await until(hasTakenOver, 'the replica has taken over', FAILOVER_MS);
-      return true;
-    }, 'the replica has taken over');
+    await until(
+      async () => {
+        if (await hasTakenOver()) return true;
+        // The replica gives up after five seconds, which may be too little on a busy machine, so this retries.
+        await replica.command('CLUSTER', 'FAILOVER');
+        await until(hasTakenOver, 'the replica has taken over', FAILOVER_MS);
+        return true;
+      },
+      'the replica has taken over',
+      PATIENT_MS,
+    );
     await this.waitUntilUp();
   }
 
@@ -174,7 +182,11 @@ export class RedisCluster {
     // Introducing every pair is faster than waiting for gossip.
     await Promise.all(nodes.flatMap((node, index) => nodes.slice(index + 1).map((peer) => node.meet(peer))));
     await this.configure(FAST_GOSSIP);
-    await until(async () => agree(await Promise.all(nodes.map(viewOf)), nodes), 'the nodes know each other');
+    await until(
+      async () => agree(await Promise.all(nodes.map(viewOf)), nodes),
+      'the nodes know each other',
+      PATIENT_MS,
+    );
     const followers = nodes.slice(primaries);
     await Promise.all(followers.map((node, index) => this.follow(node, nodes[index % primaries] ?? node)));
     await this.waitUntilUp();

@@ -1,5 +1,5 @@
 import { ReplyError } from '../resp';
-import { until } from '../until';
+import { PATIENT_MS, until } from '../until';
 import type { ClusterNode } from './ClusterNode';
 import type { RedisCluster } from './RedisCluster';
 
@@ -22,7 +22,7 @@ export async function moveSlot(
   const count = Number(await from.command('CLUSTER', 'COUNTKEYSINSLOT', slot));
   await moveKeys(slot, from, to, Math.ceil(count / 2));
   await halfWay(from);
-  await until(async () => (await moveKeys(slot, from, to, 100)) === 0, 'all keys have moved');
+  await until(async () => (await moveKeys(slot, from, to, 100)) === 0, 'all keys have moved', PATIENT_MS);
   // Tell the new owner first, so that an interruption cannot leave the slot without an owner.
   for (const node of new Set([to, from, ...cluster.connected])) {
     // A replica learns it from its primary.
@@ -40,7 +40,7 @@ export async function moveSlotAtOnce(cluster: RedisCluster, slot: number, to: Cl
   const started =
     (await isSupported(to.command('CLUSTER', 'MIGRATION', 'IMPORT', slot, slot))) ||
     (await isSupported(from.command('CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', slot, slot, 'NODE', to.id)));
-  if (started) await until(async () => (await cluster.ownerOf(slot)) === to, 'the slot has moved');
+  if (started) await until(async () => (await cluster.ownerOf(slot)) === to, 'the slot has moved', PATIENT_MS);
   return started;
 }
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import type { Run } from '../../../chaos/run';
 import { isAlive } from '../../support/isAlive';
-import { until } from '../../support/until';
+import { PATIENT_MS, until } from '../../support/until';
 import { TYPESCRIPT } from '../../support/typescript';
 
 const CHAOS = join(__dirname, '..', '..', '..', 'chaos', 'chaos.ts');
@@ -88,7 +88,7 @@ describe('The chaos command', function () {
 
     // Four workers, a master, and the processes that compile TypeScript.
     expect(children, output).to.have.length.of.at.least(5);
-    await until(() => !children.some(isAlive), 'the workers and the master have exited');
+    await until(() => !children.some(isAlive), 'the workers and the master have exited', PATIENT_MS);
   });
 });
 

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { serverBinary } from '../../support/masterSource';
 import { sendCommand } from '../../support/MasterConnection';
 import { TYPESCRIPT } from '../../support/typescript';
-import { until } from '../../support/until';
+import { PATIENT_MS, until } from '../../support/until';
 
 const run = promisify(execFile);
 const FIXTURES = join(__dirname, 'fixtures');
@@ -66,6 +66,6 @@ describe('ComposeMaster', function () {
     // The process exits without waiting for its masters to stop.
     const code = (): Promise<unknown> =>
       sendCommand({ host: '127.0.0.1', port }, ['PING']).catch((reason: { code?: unknown }) => reason.code);
-    await until(async () => (await code()) === 'ECONNREFUSED', 'the port refuses connections');
+    await until(async () => (await code()) === 'ECONNREFUSED', 'the port refuses connections', PATIENT_MS);
   });
 });

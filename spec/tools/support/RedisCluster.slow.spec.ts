@@ -8,7 +8,7 @@ import { moveSlot, moveSlotAtOnce } from '../../support/cluster/moveSlot';
 import { RedisCluster, type ClusterOptions } from '../../support/cluster/RedisCluster';
 import { isAlive } from '../../support/isAlive';
 import { TYPESCRIPT } from '../../support/typescript';
-import { until } from '../../support/until';
+import { PATIENT_MS, until } from '../../support/until';
 
 const FIXTURE = join(__dirname, 'fixtures/startCluster.ts');
 /** The slot of the key `a`. */
@@ -94,12 +94,16 @@ describe('RedisCluster', () => {
     await cluster.cutOff(primary);
     await primary.command('SET', 'a', 1);
     await cluster.enableFastFailover();
-    await until(async () => (await cluster.ownerOf(SLOT)) === replica, 'the replica has taken over');
+    await until(async () => (await cluster.ownerOf(SLOT)) === replica, 'the replica has taken over', PATIENT_MS);
 
     expect(await replica.command('GET', 'a')).to.equal(null);
     expect(await primary.command('PING')).to.equal('PONG');
     await cluster.rejoin();
-    await until(async () => (await cluster.replicasOf(replica)).includes(primary), 'the old primary is a replica');
+    await until(
+      async () => (await cluster.replicasOf(replica)).includes(primary),
+      'the old primary is a replica',
+      PATIENT_MS,
+    );
     await cluster.waitUntilUp();
   });
 
@@ -114,7 +118,7 @@ describe('RedisCluster', () => {
 
     await primary.server.kill();
     await cluster.enableFastFailover();
-    await until(async () => (await cluster.ownerOf(SLOT)) === replica, 'the replica has taken over');
+    await until(async () => (await cluster.ownerOf(SLOT)) === replica, 'the replica has taken over', PATIENT_MS);
   });
 
   it('can replace a node by a new one at another address', async () => {
@@ -145,7 +149,7 @@ describe('RedisCluster', () => {
     await once(child, 'close');
 
     expect(pids).to.have.length(2);
-    await until(() => !pids.some(isAlive), 'the nodes have exited');
+    await until(() => !pids.some(isAlive), 'the nodes have exited', PATIENT_MS);
     expect(folders.filter(existsSync)).to.deep.equal([]);
   });
 });

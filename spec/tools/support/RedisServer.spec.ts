@@ -6,7 +6,7 @@ import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { isAlive } from '../../support/isAlive';
 import { RedisServer } from '../../support/RedisServer';
-import { until } from '../../support/until';
+import { PATIENT_MS, until } from '../../support/until';
 import { TYPESCRIPT } from '../../support/typescript';
 
 const FIXTURE = join(__dirname, 'fixtures/startServer.ts');
@@ -46,7 +46,7 @@ describe('RedisServer', () => {
   it('can start again after its process has exited', async () => {
     const server = await RedisServer.start();
     server.command('SHUTDOWN', 'NOSAVE').catch(() => undefined);
-    await until(() => server.pid === undefined, 'the process has exited');
+    await until(() => server.pid === undefined, 'the process has exited', PATIENT_MS);
     await server.start();
 
     expect(await server.command('PING')).to.equal('PONG');
@@ -87,7 +87,7 @@ describe('RedisServer', () => {
     it(`stops when the process that started it ends by ${end}`, async () => {
       const { pid, folder } = await endedBy(end);
 
-      await until(() => !isAlive(pid), 'the server has exited');
+      await until(() => !isAlive(pid), 'the server has exited', PATIENT_MS);
       expect(existsSync(folder)).to.equal(false);
     });
   }

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { removeFolder } from '../../support/removeFolder';
-import { until } from '../../support/until';
+import { PATIENT_MS, until } from '../../support/until';
 
 /** Writes files for a while, or until the folder is removed. */
 const WRITER = `
@@ -41,6 +41,7 @@ describe('removeFolder', () => {
     await until(
       () => writers.every((_, index) => readdirSync(join(folder, String(index + 1))).length > 0),
       'both processes have written a file',
+      PATIENT_MS,
     );
     removeFolder(folder);
 
