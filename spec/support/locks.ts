@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import type { ApplicationException } from 'pip-services4-commons-node';
 import { Descriptor, RedisLock, References, type IReferences } from '../../lib';
 import type { ConfigSource } from '../../lib/contract/ConfigParams';
-import type { Master } from './Master';
+import { addressesOf, type Master } from './Master';
 import { startMasters } from './masters';
 import { TcpProxy } from './TcpProxy';
 import { LONG, testClockMs } from './until';
@@ -18,12 +18,28 @@ export { DEFAULT_TTL_MS, LONG } from './until';
  */
 export const GENEROUS_TIMEOUTS = { node_timeout: 30_000, connect_timeout: 60_000 } as const;
 
+/**
+ * What the instances connect to: masters or proxies, the fixture of `describeOnMasters`, or a function that returns
+ * every section of the configuration except `options`. It is read for each instance, so a hook may fill it in later.
+ */
+export type Target = readonly { readonly port: number }[] | { connections(): readonly object[] } | (() => object);
+
 /** Creates the `RedisLock` instances of one suite. They are closed after each test, even if it fails. */
 export interface Locks {
   /** Creates a configured instance without opening it. */
   create(config: ConfigSource, references?: IReferences): RedisLock;
   /** Creates an instance and opens it. */
   open(config: ConfigSource, references?: IReferences): Promise<RedisLock>;
+  /** Like {@link opener}, but the function does not open its instances. */
+  creator(target: Target, defaults?: object, references?: () => IReferences): (options?: object) => RedisLock;
+  /**
+   * Returns a function that opens an instance on the target. Its options are added to the defaults, and override them.
+   *
+   * @example
+   * const open = locks.opener(masters, GENEROUS_TIMEOUTS, () => collectWarnings(warnings));
+   * const lock = await open({ retries: 0 });
+   */
+  opener(target: Target, defaults?: object, references?: () => IReferences): (options?: object) => Promise<RedisLock>;
 }
 
 /**
@@ -58,7 +74,18 @@ export function useLocks(beatsMs = LONG): Locks {
     }
     await Promise.all(created.splice(0).map((lock) => lock.close(null)));
   });
-  return { create, open };
+  return {
+    create,
+    open,
+    creator: (target, defaults, references) => (options) => create(configOf(target, defaults, options), references?.()),
+    opener: (target, defaults, references) => (options) => open(configOf(target, defaults, options), references?.()),
+  };
+}
+
+function configOf(target: Target, defaults?: object, overrides?: object): ConfigSource {
+  const options = { ...defaults, ...overrides };
+  if (typeof target === 'function') return { ...target(), options };
+  return { connections: 'connections' in target ? target.connections() : addressesOf(target), options };
 }
 
 /**
