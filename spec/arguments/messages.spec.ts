@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import { BadRequestException, ConflictException, ConnectionException } from 'pip-services4-commons-node';
-import type { RedisLock } from '../../lib';
 import { addressesOf, setForeignLock, thrownBy, useLocks, useMasters } from '../support/locks';
 
 const LONG = 30_000;
@@ -8,8 +7,7 @@ const LONG = 30_000;
 describe('The message of an error', () => {
   const locks = useLocks(LONG);
   const masters = useMasters(3);
-  const open = (options: object = {}): Promise<RedisLock> =>
-    locks.open({ connections: addressesOf(masters), options: { retry_timeout: 5, ...options } });
+  const open = locks.opener(masters, { retry_timeout: 5 });
   const timeoutOf = (call: Promise<unknown>) => thrownBy(call, ConflictException, 'LOCK_TIMEOUT');
 
   describe('for a lock that was not acquired in time', () => {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import type { LockInfo, RedisLock } from '../../lib';
+import type { LockInfo } from '../../lib';
 import { PATIENT_MS, until } from '../support/until';
-import { addressesOf, useLocks, useMasters } from '../support/locks';
+import { useLocks, useMasters } from '../support/locks';
 import { urisOf, useCommand, type Ended } from './command';
 
 const LONG = 600_000;
@@ -13,12 +13,11 @@ describe('The redlock command with semaphores and read locks', function () {
   const locks = useLocks(Infinity);
   const start = useCommand(() => urisOf(masters));
   const run = (...args: readonly string[]): Promise<Ended> => start(args).ended;
-  const open = (owner: string): Promise<RedisLock> =>
-    locks.open({ connections: addressesOf(masters), options: { owner } });
+  const open = locks.opener(masters);
   const ownersIn = (table: string): readonly string[] => table.match(/web-\d(?= )/g) ?? [];
 
   it('runs as many commands at a time as there are permits', async () => {
-    const lock = await open('web-1');
+    const lock = await open({ owner: 'web-1' });
     const lease = await lock.acquireLease(null, 'reports', LONG, { places: 2 });
     const attempt = ['run', 'reports', '--places', '2', '--timeout', '0', '--', 'echo', 'ran'];
     expect(await run(...attempt)).to.include({ code: 0, output: 'ran\n' });
@@ -29,7 +28,7 @@ describe('The redlock command with semaphores and read locks', function () {
   });
 
   it('runs alongside a reader with --shared, but not without it', async () => {
-    const lock = await open('web-1');
+    const lock = await open({ owner: 'web-1' });
     const lease = await lock.acquireLease(null, 'prices', LONG, { shared: true });
     const attempt = ['run', 'prices', '--timeout', '0'];
     expect(await run(...attempt, '--shared', '--', 'echo', 'ran')).to.include({ code: 0, output: 'ran\n' });
@@ -38,7 +37,7 @@ describe('The redlock command with semaphores and read locks', function () {
   });
 
   it('shows the holders of all permits, and releases a single permit', async () => {
-    const holders = await Promise.all(['web-1', 'web-2'].map(open));
+    const holders = await Promise.all(['web-1', 'web-2'].map((owner) => open({ owner })));
     await Promise.all(holders.map((lock) => lock.acquireLease(null, 'reports', LONG, { places: 5 })));
     const info = JSON.parse((await run('inspect', 'reports', '--json')).output) as LockInfo;
     expect(info.isHeld).to.equal(true);
@@ -54,7 +53,7 @@ describe('The redlock command with semaphores and read locks', function () {
   });
 
   it('shows the free permits, and releases all permits by the name of the semaphore', async () => {
-    const holders = await Promise.all(['web-1', 'web-2'].map(open));
+    const holders = await Promise.all(['web-1', 'web-2'].map((owner) => open({ owner })));
     await Promise.all(holders.map((lock) => lock.acquireLease(null, 'reports', LONG, { places: 5 })));
     expect((await run('inspect', 'reports')).output).to.include('Free permits: 3 of 5');
 
@@ -63,13 +62,13 @@ describe('The redlock command with semaphores and read locks', function () {
   });
 
   it('lists each reader of a key', async () => {
-    const readers = await Promise.all(['web-1', 'web-2'].map(open));
+    const readers = await Promise.all(['web-1', 'web-2'].map((owner) => open({ owner })));
     await Promise.all(readers.map((lock) => lock.acquireLease(null, 'prices', LONG, { shared: true })));
     expect(ownersIn((await run('list')).output)).to.have.members(['web-1', 'web-2']);
   });
 
   it('reports who holds the permits while it waits', async () => {
-    const lock = await open('web-1');
+    const lock = await open({ owner: 'web-1' });
     const lease = await lock.acquireLease(null, 'reports', LONG, { places: 1 });
     const { child, ended } = start(['run', 'reports', '--places', '1', '--verbose', '--', 'echo', 'ran']);
     let printed = '';

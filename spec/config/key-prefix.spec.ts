@@ -8,8 +8,7 @@ describe('A key_prefix', () => {
 
   for (const blank of [' ', '\n', '\t ']) {
     it(`that is ${JSON.stringify(blank)} counts as absent`, async () => {
-      const open = (options: object) =>
-        locks.open({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } });
+      const open = locks.opener(masters, GENEROUS_TIMEOUTS);
       const [without, other] = [await open({}), await open({ key_prefix: blank })];
 
       await without.acquireLock(null, 'orders/17', LONG);

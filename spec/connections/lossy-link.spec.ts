@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../lib';
-import { addressesOf, existsOnAll, existsOnNone, LONG, thrownBy, useLocks } from '../support/locks';
+import { existsOnAll, existsOnNone, LONG, thrownBy, useLocks } from '../support/locks';
 import { useMasters, useProxies } from '../support/locks';
 import { MasterConnection } from '../support/MasterConnection';
 import { until } from '../support/until';
@@ -23,8 +23,7 @@ describe('A master whose replies are late', () => {
   const connections = async (): Promise<string | undefined> =>
     /total_connections_received:\d+/.exec(String(await observer.call('INFO', 'stats')))?.[0];
 
-  const open = (nodeTimeoutMs = NODE_TIMEOUT_MS): Promise<RedisLock> =>
-    locks.open({ connections: addressesOf(proxies), options: { node_timeout: nodeTimeoutMs, notify: false } });
+  const open = locks.opener(proxies, { node_timeout: NODE_TIMEOUT_MS, notify: false });
 
   /** Makes a call whose reply is held back until `released` resolves. */
   async function acquireLate(lock: RedisLock, key: string, released: Promise<unknown>): Promise<void> {
@@ -43,7 +42,7 @@ describe('A master whose replies are late', () => {
 
   it('is not probed on a connection that was in use a moment ago', async () => {
     const nodeTimeoutMs = 1900;
-    const lock = await open(nodeTimeoutMs);
+    const lock = await open({ node_timeout: nodeTimeoutMs });
     await sleep(300);
     const before = await connections();
     await acquireLate(lock, 'key', sleep(0.7 * nodeTimeoutMs));

@@ -7,7 +7,7 @@ import { expect } from 'chai';
 import { Pool } from 'pg';
 import { updateReport } from '../../examples/fencing/postgres';
 import type { RedisLock } from '../../lib';
-import { addressesOf, useLocks, useMasters } from '../support/locks';
+import { useLocks, useMasters } from '../support/locks';
 import { onProcessExit } from '../support/onProcessExit';
 import { removeFolder } from '../support/removeFolder';
 import { PATIENT_MS, until } from '../support/until';
@@ -49,7 +49,7 @@ describe('examples/fencing/postgres.ts on PostgreSQL', () => {
     if (server?.kill('SIGTERM')) await once(server, 'exit');
   });
 
-  const open = (): Promise<RedisLock> => locks.open({ connections: addressesOf(masters) });
+  const open = locks.opener(masters);
   const storedBody = async () => (await db.query<{ body: string }>('SELECT body FROM reports')).rows[0]?.body;
 
   /** Starts an update that appends `text`, and resolves when it has read the report. It writes when it is resumed. */

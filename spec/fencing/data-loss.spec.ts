@@ -27,11 +27,11 @@ describe('A fencing token, when masters lose their data,', function () {
 
   const serverAt = (index: number): RedisServer => servers[index] ?? expect.fail('there is no such server');
   const logger = { log() {}, fatal() {}, error() {}, warn() {}, info() {}, debug() {}, trace() {} };
-  const open = (options: object = {}): Promise<RedisLock> =>
-    locks.open(
-      { connections: addressesOf(servers), options: { node_timeout: 400, retry_timeout: 20, ...options } },
-      References.fromTuples(new Descriptor('app', 'logger', 'x', 'y', '1.0'), logger),
-    );
+  const open = locks.opener(
+    () => ({ connections: addressesOf(servers) }),
+    { node_timeout: 400, retry_timeout: 20 },
+    () => References.fromTuples(new Descriptor('app', 'logger', 'x', 'y', '1.0'), logger),
+  );
   const isVoter = (lock: RedisLock, index: number): boolean => {
     return lock.getStatus().masters[index]?.state === 'ready';
   };

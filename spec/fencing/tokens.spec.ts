@@ -13,11 +13,7 @@ const YEAR_MS = 365 * 86_400_000;
 
 describeOnMasters('A fencing token', (fixture) => {
   const locks = useLocks();
-  const open = (options: object = {}): Promise<RedisLock> =>
-    locks.open({
-      connections: fixture.connections(),
-      options: { retry_timeout: 10, ...GENEROUS_TIMEOUTS, ...options },
-    });
+  const open = locks.opener(fixture, { retry_timeout: 10, ...GENEROUS_TIMEOUTS });
 
   /** Acquires and releases the lock, and returns the fencing token. */
   async function nextToken(lock: RedisLock, keys: string | readonly string[] = 'key'): Promise<number> {

@@ -228,8 +228,7 @@ describe('A flight', () => {
   describe('during an outage @real-masters', () => {
     const proxies = useProxies(masters);
     const cut = (): void => proxies.forEach((proxy) => (proxy.refuse(), proxy.cut()));
-    const create = (options: object = {}): RedisLock =>
-      locks.create({ connections: addressesOf(proxies), options: { connect_timeout: 300, ...options } });
+    const create = locks.creator(proxies, { connect_timeout: 300 });
 
     for (const fails of [false, true]) {
       const title = fails ? 'lets a waiting caller take over later if it throws' : 'shares its value';

@@ -40,8 +40,7 @@ class Cache {
 describe('singleFlight', () => {
   const locks = useLocks(DEFAULT_TTL_MS);
   const masters = useMasters(3);
-  const host = (options: object = {}): RedisLock =>
-    locks.create({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } });
+  const host = locks.creator(masters, GENEROUS_TIMEOUTS);
   const untilWaiting = (lock: RedisLock): Promise<unknown> =>
     until(async () => (await lock.inspect(null, 'key/flight')).waiters.length > 0, 'a host is waiting');
   const errorOf = (promise: Promise<unknown>): Promise<unknown> => promise.catch((error: unknown) => error);

@@ -1,21 +1,19 @@
 import { hostname } from 'node:os';
 import { expect } from 'chai';
 import { ConflictException } from 'pip-services4-commons-node';
-import type { RedisLock } from '../../lib';
-import { addressesOf, thrownBy, useLocks, useMasters, valuesOn } from '../support/locks';
+import { thrownBy, useLocks, useMasters, valuesOn } from '../support/locks';
 
 const LONG = 30_000;
 
 describe('The owner of a lock', () => {
   const locks = useLocks();
   const masters = useMasters(3);
-  const open = (owner?: string): Promise<RedisLock> =>
-    locks.open({ connections: addressesOf(masters), options: { owner, retries: 0 } });
+  const open = locks.opener(masters, { retries: 0 });
   const valueOf = async (key: string): Promise<string> =>
     (await valuesOn(masters, key)).find((value) => typeof value === 'string') ?? '';
 
   it('is shown by GET on a master, with the time of the acquire', async () => {
-    const lock = await open('orders-7/worker');
+    const lock = await open({ owner: 'orders-7/worker' });
     await lock.acquireLock(null, 'key', LONG);
 
     const [secret, owner, since = ''] = (await valueOf('key')).split(' ');
@@ -37,7 +35,7 @@ describe('The owner of a lock', () => {
   });
 
   it('is named in the LOCK_TIMEOUT of a waiter', async () => {
-    const [holder, lock] = [await open('the-holder'), await open()];
+    const [holder, lock] = [await open({ owner: 'the-holder' }), await open()];
     await holder.acquireLock(null, 'key', LONG);
     const { message } = await thrownBy(lock.acquireLock(null, 'key', LONG), ConflictException, 'LOCK_TIMEOUT');
 
@@ -46,7 +44,7 @@ describe('The owner of a lock', () => {
   });
 
   it('changes with a hand-over', async () => {
-    const [first, second] = [await open('one'), await open('other')];
+    const [first, second] = [await open({ owner: 'one' }), await open({ owner: 'other' })];
     const lease = await first.acquireLease(null, 'key', LONG);
     await second.adoptLease(null, lease.handOver());
 

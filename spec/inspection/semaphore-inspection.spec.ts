@@ -1,21 +1,19 @@
 import { expect } from 'chai';
-import type { RedisLock } from '../../lib';
 import { permitKey, semaphoreOf } from '../../lib/protocol/lockKinds';
 import { tokenFactory } from '../../lib/protocol/token';
-import { addressesOf, DEFAULT_TTL_MS, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
+import { DEFAULT_TTL_MS, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
 
 for (const size of [1, 3]) {
   describe(`Inspecting and releasing a semaphore on ${size === 1 ? 'one master' : `${size} masters`}`, () => {
     const locks = useLocks(DEFAULT_TTL_MS);
     const masters = useMasters(size);
-    const open = (owner: string): Promise<RedisLock> =>
-      locks.open({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, owner, key_prefix: 'app:' } });
+    const open = locks.opener(masters, { ...GENEROUS_TIMEOUTS, key_prefix: 'app:' });
 
     for (const total of [2, 5, 1_000]) {
       it(`shows the holders and the free permits of a semaphore of ${total}`, async () => {
-        for (const owner of ['web-1', 'web-2']) await (await open(owner)).semaphore('reports', total).acquire();
-        const { isHeld, holders, permits } = await (await open('operator')).inspect(null, 'reports');
+        for (const owner of ['web-1', 'web-2']) await (await open({ owner })).semaphore('reports', total).acquire();
+        const { isHeld, holders, permits } = await (await open({ owner: 'operator' })).inspect(null, 'reports');
 
         expect({ isHeld, permits }).to.deep.equal({ isHeld: true, permits: { total, free: total - 2 } });
         expect(holders.map(({ owner }) => owner)).to.have.members(['web-1', 'web-2']);
@@ -23,7 +21,11 @@ for (const size of [1, 3]) {
     }
 
     it('releases all permits by force, and a waiter gets one', async () => {
-      const [holder, waiter, operator] = [await open('holder'), await open('waiter'), await open('operator')];
+      const [holder, waiter, operator] = [
+        await open({ owner: 'holder' }),
+        await open({ owner: 'waiter' }),
+        await open({ owner: 'operator' }),
+      ];
       const reports = holder.semaphore('reports', 2);
       const leases = [await reports.acquire(), await reports.acquire()];
       const waiting = waiter.semaphore('reports', 2).acquire({ timeout: LONG });
@@ -35,7 +37,7 @@ for (const size of [1, 3]) {
     });
 
     it('prefers a held mutex with the same key, and leaves the permits alone when it releases that', async () => {
-      const [first, second] = [await open('mutex'), await open('semaphore')];
+      const [first, second] = [await open({ owner: 'mutex' }), await open({ owner: 'semaphore' })];
       await first.mutex('reports').acquire();
       const permit = await second.semaphore('reports', 2).acquire();
 
@@ -45,7 +47,7 @@ for (const size of [1, 3]) {
     });
 
     it('finds a semaphore that is named after a key with other data, and keeps the data @real-masters', async () => {
-      const lock = await open('web-1');
+      const lock = await open({ owner: 'web-1' });
       await Promise.all(masters.map((master) => master.command('SET', 'app:reports', 'data')));
       await lock.semaphore('reports', 2).acquire();
 
@@ -57,7 +59,7 @@ for (const size of [1, 3]) {
     if (size === 1) return;
     it('counts a permit as free if only a minority records a holder', async () => {
       await masters[0]?.command('SET', permitKey('app:reports', 2), tokenFactory('web-1')(semaphoreOf(3)), 'PX', LONG);
-      const { isHeld, permits } = await (await open('operator')).inspect(null, 'reports');
+      const { isHeld, permits } = await (await open({ owner: 'operator' })).inspect(null, 'reports');
 
       expect({ isHeld, permits }).to.deep.equal({ isHeld: false, permits: { total: 3, free: 3 } });
     });

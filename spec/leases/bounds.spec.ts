@@ -10,7 +10,7 @@ const INVALID_DURATIONS = [NaN, Infinity, -1, 0, 9, 10.5, 2_147_483_648, '100'] 
 describe('The options of a lease', () => {
   const locks = useLocks();
   const masters = useMasters(1);
-  const open = () => locks.open({ connections: addressesOf(masters) });
+  const open = locks.opener(masters);
 
   for (const wrongMs of INVALID_DURATIONS) {
     const shown = JSON.stringify(wrongMs) + (Number.isFinite(wrongMs) ? '' : ` (${wrongMs})`);

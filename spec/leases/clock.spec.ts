@@ -92,7 +92,7 @@ describe('A lease, when the wall clock jumps forward past its TTL', () => {
 describe('An adopted lease', () => {
   const locks = useLocks();
   const masters = useMasters(1);
-  const open = () => locks.open({ connections: addressesOf(masters) });
+  const open = locks.opener(masters);
 
   it('is renewed up to its maxHold with autoRenew', async () => {
     const [first, second] = [await open(), await open()];

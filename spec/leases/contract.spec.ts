@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { ConflictException, InvalidStateException } from 'pip-services4-commons-node';
-import type { Lease, RedisLock } from '../../lib';
+import type { Lease } from '../../lib';
 import { describeOnMasters } from '../support/onMasters';
 import { until } from '../support/until';
 import { LONG, setForeignLock, thrownBy, GENEROUS_TIMEOUTS, useLocks, valuesOn } from '../support/locks';
@@ -14,11 +14,7 @@ const LONGER = 120_000;
 
 describeOnMasters('A lease', (fixture) => {
   const locks = useLocks();
-  const open = (options: object = {}): Promise<RedisLock> =>
-    locks.open({
-      connections: fixture.connections(),
-      options: { retry_timeout: 10, ...GENEROUS_TIMEOUTS, ...options },
-    });
+  const open = locks.opener(fixture, { retry_timeout: 10, ...GENEROUS_TIMEOUTS });
   const held = (lease: Lease | null): Lease => lease ?? expect.fail('the lock is held by someone else');
   const isGone = async (...keys: readonly string[]): Promise<boolean> => {
     const values = await Promise.all(keys.map((key) => valuesOn(fixture.running, key)));

@@ -1,10 +1,9 @@
 import { expect } from 'chai';
 import { ConflictException } from 'pip-services4-commons-node';
-import type { RedisLock } from '../../lib';
 import type { Master } from '../support/Master';
 import { describeOnMasters } from '../support/onMasters';
 import { until } from '../support/until';
-import { addressesOf, existsOnAll, existsOnNone, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
+import { existsOnAll, existsOnNone, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
 import { inBackground, NO_POLLING, untilWaiting } from '../support/waiting';
 import { trackHolder } from '../support/trackHolder';
 
@@ -24,8 +23,7 @@ const SUBJECT = 'A lock that is deleted on the masters while a caller in the sam
 
 describeOnMasters(SUBJECT, (fixture) => {
   const locks = useLocks();
-  const open = (options: object = {}): Promise<RedisLock> =>
-    locks.open({ connections: fixture.connections(), options: { retry_timeout: 10, ...options } });
+  const open = locks.opener(fixture, { retry_timeout: 10 });
 
   it('is lost for its holder, and acquired by the waiter', async () => {
     const lock = await open();
@@ -54,8 +52,7 @@ describeOnMasters(SUBJECT, (fixture) => {
 describe(`${SUBJECT}, on 3 masters`, () => {
   const locks = useLocks();
   const masters = useMasters(3);
-  const open = (options: object = {}): Promise<RedisLock> =>
-    locks.open({ connections: addressesOf(masters), options: { retry_timeout: 10, ...options } });
+  const open = locks.opener(masters, { retry_timeout: 10 });
 
   it('is acquired by the waiter if it was held through acquireLock', async () => {
     const lock = await open();
@@ -124,7 +121,7 @@ for (const size of [1, 3, 5]) {
     const locks = useLocks();
     const masters = useMasters(size);
     const quorum = Math.floor(size / 2) + 1;
-    const open = (options: object): Promise<RedisLock> => locks.open({ connections: addressesOf(masters), options });
+    const open = locks.opener(masters);
 
     it('is verified periodically, without writes and without notifying other waiters @real-masters', async () => {
       const [lock, other] = [await open({ retry_timeout: 10 }), await open(NO_POLLING)];

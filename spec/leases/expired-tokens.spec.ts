@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
-import { addressesOf, existsOnAll, existsOnNone, thrownBy } from '../support/locks';
+import { existsOnAll, existsOnNone, thrownBy } from '../support/locks';
 import { GENEROUS_TIMEOUTS, useLocks, useMasters, valuesOn } from '../support/locks';
 import { until } from '../support/until';
 
@@ -13,7 +13,7 @@ const crashed = `${randomUUID()} crashed 2026-01-01T00:00:00Z`;
 describe('A master with several tokens for a key', () => {
   const locks = useLocks();
   const masters = useMasters(3);
-  const open = () => locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
 
   /** Adds tokens to a key on all masters, each with the given remaining time. */
   async function add(key: string, tokens: readonly (readonly [token: string, forMs: number])[]): Promise<void> {

@@ -1,12 +1,12 @@
 import { expect } from 'chai';
-import type { FencedLease, Lease, RedisLock } from '../../lib';
+import type { FencedLease, Lease } from '../../lib';
 import { until } from '../support/until';
 import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
 
 describe('The lease that extend returns', () => {
   const locks = useLocks();
   const masters = useMasters(1);
-  const open = (): Promise<RedisLock> => locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
 
   it('is the same lease, with the same fencing token', async () => {
     let lease: FencedLease = await (await open()).mutex('key', { fencing: true }).acquire();

@@ -5,7 +5,6 @@ import type { Lease, RedisLock } from '../../lib';
 import { GUARD_KEY } from '../../lib/protocol/constants';
 import { Stopwatch, systemClock } from '../../lib/time/Stopwatch';
 import {
-  addressesOf,
   existsOnAll,
   existsOnNone,
   LONG,
@@ -46,16 +45,8 @@ describe('A lease while masters fail', function () {
   afterEach(() => restoreRecoveries());
 
   // Connect directly. A proxy runs in this process, so a stall of this process would look like an unresponsive master.
-  const open = (options: object = {}): Promise<RedisLock> =>
-    locks.open({
-      connections: addressesOf(masters),
-      options: { retry_timeout: 10, node_timeout: SHORT_NODE_TIMEOUT_MS, ...options },
-    });
-  const openThroughProxies = (): Promise<RedisLock> =>
-    locks.open({
-      connections: addressesOf(proxies),
-      options: { retry_timeout: 10, node_timeout: NODE_TIMEOUT_MS },
-    });
+  const open = locks.opener(masters, { retry_timeout: 10, node_timeout: SHORT_NODE_TIMEOUT_MS });
+  const openThroughProxies = locks.opener(proxies, { retry_timeout: 10, node_timeout: NODE_TIMEOUT_MS });
   const itemAt = <T>(items: readonly T[], index: number): T =>
     items.at(index) ?? expect.fail('the index is out of range');
   const isEverywhere = (): Promise<boolean> => existsOnAll(masters, 'key');

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { ConflictException } from 'pip-services4-commons-node';
 import type { Lease, RedisLock } from '../../lib';
 import { WRITE_FENCING_TOKEN } from '../../lib/protocol/fencing';
-import { addressesOf, existsOnAll, thrownBy, useLocks, useMasters } from '../support/locks';
+import { existsOnAll, thrownBy, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
 
 const LONG = 30_000;
@@ -22,7 +22,7 @@ describe('A lease whose key is overwritten', () => {
     await until(() => existsOnAll(masters, 'key'), 'every master has the lock');
     return lease;
   };
-  const open = (): Promise<RedisLock> => locks.open({ connections: addressesOf(masters), options: { retries: -1 } });
+  const open = locks.opener(masters, { retries: -1 });
   const overwrite = (dataType: string, count: number): Promise<unknown> =>
     Promise.all(masters.slice(0, count).map((master) => master.command('EVAL', OVERWRITE[dataType] ?? '', 1, 'key')));
 

@@ -27,8 +27,7 @@ describe('The release of a lease while masters fail', () => {
   const locks = useLocks();
   const masters = useMasters(3);
   const proxies = useProxies(masters);
-  const open = (): Promise<RedisLock> =>
-    locks.open({ connections: addressesOf(proxies), options: { retry_timeout: 10, node_timeout: LONG } });
+  const open = locks.opener(proxies, { retry_timeout: 10, node_timeout: LONG });
   const isUnavailable = (lock: RedisLock, index: number): boolean =>
     lock.getStatus().masters[index]?.state === 'unavailable';
   const areReady = (lock: RedisLock): boolean => lock.getStatus().masters.every(({ state }) => state === 'ready');

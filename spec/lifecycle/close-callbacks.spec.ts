@@ -15,8 +15,7 @@ const LONG = 30_000;
 describe('A holder whose instance is closed', () => {
   const locks = useLocks(LONG);
   const masters = useMasters(3);
-  const open = (options: object = {}): Promise<RedisLock> =>
-    locks.open({ connections: addressesOf(masters), options: { retries: -1, retry_timeout: 10, ...options } });
+  const open = locks.opener(masters, { retries: -1, retry_timeout: 10 });
   const isFree = (): Promise<boolean> => existsOnNone(masters, 'key');
   const abortCode = ({ signal }: Lease): unknown => (signal.reason as { readonly code?: unknown } | undefined)?.code;
 

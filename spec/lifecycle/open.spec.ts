@@ -14,8 +14,7 @@ describe('Opening a lock', () => {
   const locks = useLocks();
   const masters = useMasters(3);
 
-  const create = (options: object = {}): RedisLock =>
-    locks.create({ connections: addressesOf(masters), options: { node_timeout: 200, restart_guard: 0, ...options } });
+  const create = locks.creator(masters, { node_timeout: 200, restart_guard: 0 });
   const statesOf = (lock: RedisLock): readonly string[] => lock.getStatus().masters.map(({ state }) => state);
   /** Counts the clients of a master, except the test's own connection. */
   const clientsOf = async (master: Master | undefined): Promise<number> =>

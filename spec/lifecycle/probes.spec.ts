@@ -11,8 +11,7 @@ const TTL = 60_000;
 describe('A readiness probe on an instance that was never opened', () => {
   const locks = useLocks();
   const masters = useMasters(1);
-  const create = (options: object = {}): RedisLock =>
-    locks.create({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } });
+  const create = locks.creator(masters, GENEROUS_TIMEOUTS);
   const clients = async (): Promise<number> =>
     String(await masters[0]?.command('CLIENT', 'LIST'))
       .trim()
@@ -135,7 +134,7 @@ describe('A readiness probe on an instance that was never opened', () => {
 describe('Inspecting locks through an instance that was never opened', () => {
   const locks = useLocks();
   const masters = useMasters(1);
-  const create = (): RedisLock => locks.create({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+  const create = locks.creator(masters, GENEROUS_TIMEOUTS);
 
   it('opens the instance', async () => {
     await create().mutex('key').acquire();

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import * as exceptions from 'pip-services4-commons-node';
-import { DefaultRedlockFactory, Descriptor, References, type RedisLock } from '../../lib';
+import { DefaultRedlockFactory, Descriptor, References } from '../../lib';
 import { addressesOf, LONG, setForeignLock, useLocks } from '../support/locks';
 import type { Master } from '../support/Master';
 import { startMasters } from '../support/masters';
@@ -17,7 +17,7 @@ describe('The table of error codes', () => {
     await Promise.all(masters.map((master) => master.stop()));
   });
 
-  const opened = (): Promise<RedisLock> => locks.open({ connections: addressesOf(masters) });
+  const opened = locks.opener(() => ({ connections: addressesOf(masters) }));
   const nowhere = { host: '127.0.0.1', port: 1 };
 
   /** For each code, a call that makes the library throw it. */

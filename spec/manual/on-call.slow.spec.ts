@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
+import { existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
 import { urisOf, useCommand } from '../command/command';
 import { blocksOf, libWithout, pageAt, ROOT } from './pages';
@@ -45,8 +45,7 @@ describe('The output in the runbook', function () {
   });
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  const open = (options: object = {}) =>
-    locks.open({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } });
+  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
 
   /** Removes what differs between two runs: ports, times, and the widths of the columns that contain them. */
   const normalize = (text: string): string =>

@@ -219,11 +219,10 @@ describe('After processes on other hosts have used the membership ABC and then A
   it('ABC remains the older membership after a short-lived job whose wall clock is ahead', async () => {
     await recordUse([0.5, 2], [0.1, 0]);
     cut(proxies.slice(1, 2));
-    const open = (): Promise<RedisLock> =>
-      locks.open({
-        connections: addressesOf(proxies.slice(0, 3)),
-        options: { ...GENEROUS_TIMEOUTS, restart_guard: GUARD_MS },
-      });
+    const open = locks.opener(() => ({ connections: addressesOf(proxies.slice(0, 3)) }), {
+      ...GENEROUS_TIMEOUTS,
+      restart_guard: GUARD_MS,
+    });
     await (await open()).close(null);
 
     expect(await attemptWithoutB(await open())).to.equal(true);

@@ -4,7 +4,6 @@ import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { ConfigException, ConflictException, InvalidStateException } from 'pip-services4-commons-node';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
-import type { RedisLock } from '../../lib';
 import { bundle } from '../support/typescript';
 import { collectWarnings, LONG, thrownBy, useLocks } from '../support/locks';
 
@@ -16,7 +15,7 @@ describe('A lock on memory://', () => {
   beforeEach(() => {
     uri = `memory://memory.spec-${(serverCount += 1)}`;
   });
-  const open = (options: object = {}): Promise<RedisLock> => locks.open({ connections: [uri], options });
+  const open = locks.opener(() => ({ connections: [uri] }));
 
   it('is shared by instances with the same URI, and by no others', async () => {
     const [first, second, stranger] = [await open(), await open(), await locks.open({ connections: [`${uri}-2`] })];

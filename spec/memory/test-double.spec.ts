@@ -2,7 +2,7 @@
 import { expect } from 'chai';
 import { ConflictException } from 'pip-services4-commons-node';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
-import { isLockError, oncePer, resetMemoryLocks, type RedisLock } from '../../lib';
+import { isLockError, oncePer, resetMemoryLocks } from '../../lib';
 import { LONG, thrownBy, useLocks } from '../support/locks';
 
 let serverCount = 0;
@@ -13,7 +13,7 @@ describe('Several hosts on memory://', () => {
   beforeEach(() => {
     uri = `memory://test-double-${(serverCount += 1)}`;
   });
-  const host = (options: object = {}): RedisLock => locks.create({ connections: [uri], options });
+  const host = locks.creator(() => ({ connections: [uri] }));
 
   describe('with one called inside the lock of another', () => {
     it('gives a single attempt what another process would get', async () => {

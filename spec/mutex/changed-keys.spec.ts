@@ -1,11 +1,11 @@
 import { expect } from 'chai';
 import { InvalidStateException } from 'pip-services4-commons-node';
-import { addressesOf, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
+import { LONG, thrownBy, useLocks, useMasters } from '../support/locks';
 
 describe('An array of keys that the caller mutates after the call', () => {
   const locks = useLocks();
   const masters = useMasters(1);
-  const open = () => locks.open({ connections: addressesOf(masters), options: { retry_timeout: 10 } });
+  const open = locks.opener(masters, { retry_timeout: 10 });
 
   it('is locked as it was when the wait began', async () => {
     const [lock, other] = [await open(), await open()];

@@ -5,8 +5,7 @@ import { GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
 
 describeOnMasters('A lock with many concurrent callers', (fixture) => {
   const locks = useLocks();
-  const open = (): Promise<RedisLock> =>
-    locks.open({ connections: fixture.connections(), options: { retry_timeout: 10, ...GENEROUS_TIMEOUTS } });
+  const open = locks.opener(fixture, { retry_timeout: 10, ...GENEROUS_TIMEOUTS });
 
   it('holds a thousand keys', async () => {
     const lock = await open();

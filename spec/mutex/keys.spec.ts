@@ -9,11 +9,7 @@ const HANDED_OVER = { token: 'token', formerTokens: [], ttl: LONG, longestTtl: L
 
 describeOnMasters('A lease on several keys', (fixture) => {
   const locks = useLocks();
-  const open = (options: object = {}): Promise<RedisLock> =>
-    locks.open({
-      connections: fixture.connections(),
-      options: { retry_timeout: 10, ...GENEROUS_TIMEOUTS, ...options },
-    });
+  const open = locks.opener(fixture, { retry_timeout: 10, ...GENEROUS_TIMEOUTS });
 
   it('lists the keys in the given order, and locks them with one token', async () => {
     const lock = await open({ key_prefix: 'app:' });

@@ -1,11 +1,10 @@
 import { expect } from 'chai';
 import { BadRequestException, ConfigException, ConflictException } from 'pip-services4-commons-node';
 import { spy } from 'sinon';
-import type { FencedLease, Lease, Locker, LockerOptions, RedisLock } from '../../lib';
+import type { FencedLease, Lease, Locker, LockerOptions } from '../../lib';
 import { Renewer } from '../../lib/lease/Renewer';
 import { until } from '../support/until';
 import {
-  addressesOf,
   DEFAULT_TTL_MS,
   existsOnNone,
   LONG,
@@ -18,8 +17,7 @@ import {
 describe('A mutex', () => {
   const locks = useLocks(DEFAULT_TTL_MS);
   const masters = useMasters(3);
-  const create = (options: object = {}): RedisLock =>
-    locks.create({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } });
+  const create = locks.creator(masters, GENEROUS_TIMEOUTS);
 
   it('has one holder at a time, across several instances', async () => {
     const counters = [create(), create(), create()].map((lock) => lock.mutex('key', { timeout: LONG }));

@@ -1,11 +1,11 @@
 import { expect } from 'chai';
-import { addressesOf, LONG, useLocks, useMasters } from '../support/locks';
+import { LONG, useLocks, useMasters } from '../support/locks';
 import { trackHolder } from '../support/trackHolder';
 
 describe('Two callers of one instance', () => {
   const locks = useLocks();
   const masters = useMasters(3);
-  const open = () => locks.open({ connections: addressesOf(masters), options: { retry_timeout: 10 } });
+  const open = locks.opener(masters, { retry_timeout: 10 });
 
   it("cannot release each other's lock through an expired lease", async () => {
     const lock = await open();

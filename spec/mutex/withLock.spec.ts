@@ -4,13 +4,12 @@ import { spy } from 'sinon';
 import type { Lease, LeaseOptions } from '../../lib';
 import { Renewer } from '../../lib/lease/Renewer';
 import { until } from '../support/until';
-import { addressesOf, existsOnNone, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
+import { existsOnNone, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
 
 describe('The callback of withLock', () => {
   const locks = useLocks();
   const masters = useMasters(3);
-  const open = () =>
-    locks.open({ connections: addressesOf(masters), options: { retry_timeout: 10, node_timeout: LONG } });
+  const open = locks.opener(masters, { retry_timeout: 10, node_timeout: LONG });
   const isFree = (): Promise<boolean> => existsOnNone(masters, 'key');
 
   /** Returns the error with which the promise rejects. */

@@ -4,7 +4,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect } from 'chai';
 import { ConflictException, InvalidStateException } from 'pip-services4-commons-node';
-import type { Lease, RedisLock } from '../../lib';
+import type { Lease } from '../../lib';
 import { forkTypescript } from '../support/typescript';
 import { until } from '../support/until';
 import {
@@ -24,8 +24,7 @@ const collectGarbage = runInNewContext('gc') as () => void;
 describe('A mutex call inside withLock', () => {
   const locks = useLocks(DEFAULT_TTL_MS);
   const masters = useMasters(3);
-  const create = (options: object = {}): RedisLock =>
-    locks.create({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } });
+  const create = locks.creator(masters, GENEROUS_TIMEOUTS);
   const expectDeadlock = (call: Promise<unknown>) => thrownBy(call, InvalidStateException, 'DEADLOCK');
   const callback = async (): Promise<number> => 42;
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { ConfigException, ConflictException, InvalidStateException } from 'pip-services4-commons-node';
-import type { Lease, RedisLock } from '../../lib';
+import type { Lease } from '../../lib';
 import { until } from '../support/until';
 import {
   addressesOf,
@@ -15,8 +15,7 @@ import {
 describe('A call within a lease', () => {
   const locks = useLocks();
   const masters = useMasters(3);
-  const open = (options: object = {}): Promise<RedisLock> =>
-    locks.open({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ttl: LONG, ...options } });
+  const open = locks.opener(masters, { ...GENEROUS_TIMEOUTS, ttl: LONG });
   const callback = async (): Promise<number> => 42;
 
   it('re-enters the lock through every method', async () => {

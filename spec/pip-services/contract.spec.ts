@@ -8,11 +8,7 @@ import { existsOnAll, existsOnNone, LONG, thrownBy, GENEROUS_TIMEOUTS, useLocks,
 
 describeOnMasters('A lock', (fixture) => {
   const locks = useLocks();
-  const open = (options: object = {}): Promise<RedisLock> =>
-    locks.open({
-      connections: fixture.connections(),
-      options: { retry_timeout: 10, ...GENEROUS_TIMEOUTS, ...options },
-    });
+  const open = locks.opener(fixture, { retry_timeout: 10, ...GENEROUS_TIMEOUTS });
 
   it('is granted for a free key, and denied to everybody for a held key', async () => {
     const [first, second] = [await open(), await open()];

@@ -31,12 +31,13 @@ describe('The retries of a lock', () => {
     await Promise.all(masters.map((master) => master.stop()));
   });
 
-  const open = (options: object): Promise<RedisLock> =>
-    locks.open({
-      connections: addressesOf(masters),
-      // Notifications are off, so that nothing wakes a waiter before its retry.
-      options: { retry_timeout: 5, retry_jitter: 0, node_timeout: LONG, notify: false, ...options },
-    });
+  // Notifications are off, so that nothing wakes a waiter before its retry.
+  const open = locks.opener(() => ({ connections: addressesOf(masters) }), {
+    retry_timeout: 5,
+    retry_jitter: 0,
+    node_timeout: LONG,
+    notify: false,
+  });
 
   /** Runs `prepare` before each round, with the number of earlier rounds. */
   function beforeEachRound(prepare: (rounds: number) => Promise<unknown>): SinonStub {

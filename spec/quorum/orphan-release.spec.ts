@@ -13,11 +13,9 @@ describe('An orphaned lock', () => {
   const masters = useMasters(3);
   const proxies = useProxies(masters);
 
-  const open = (): Promise<RedisLock> =>
-    locks.open({ connections: addressesOf(masters), options: { node_timeout: NODE_TIMEOUT_MS } });
+  const open = locks.opener(masters, { node_timeout: NODE_TIMEOUT_MS });
   /** With a long timeout, only a closed connection ends a wait. */
-  const openThroughProxies = (): Promise<RedisLock> =>
-    locks.open({ connections: addressesOf(proxies), options: { node_timeout: LONG } });
+  const openThroughProxies = locks.opener(proxies, { node_timeout: LONG });
   const lastOf = <T>(items: readonly T[]): T => items[items.length - 1] ?? expect.fail('the list is empty');
   const stateOf = (lock: RedisLock, index: number): string | undefined => lock.getStatus().masters[index]?.state;
   const areKeysGone = async (...keys: readonly string[]): Promise<boolean> => {

@@ -21,11 +21,7 @@ describe('An orphaned lock on a master that cannot delete it yet', () => {
   const masters = useMasters(3);
   const proxies = useProxies(masters);
   /** With a short guard, even a brief stall makes the process reread the guard records. */
-  const open = (guardMs = 200): Promise<RedisLock> =>
-    locks.open({
-      connections: addressesOf(proxies),
-      options: { retry_timeout: 10, node_timeout: LONG, restart_guard: guardMs },
-    });
+  const open = locks.opener(proxies, { retry_timeout: 10, node_timeout: LONG, restart_guard: 200 });
   const stateOf = (lock: RedisLock, index: number): unknown => lock.getStatus().masters[index]?.state;
   const isEverywhere = (): Promise<boolean> => existsOnAll(masters, 'key');
   const isNowhere = (): Promise<boolean> => existsOnNone(masters, 'key');
@@ -89,7 +85,7 @@ describe('An orphaned lock on a master that cannot delete it yet', () => {
   });
 
   it('is released along with thousands of others, and the master then votes again', async () => {
-    const lock = await open(LONG);
+    const lock = await open({ restart_guard: LONG });
     const keys = Array.from({ length: 3000 }, (_, index) => `key ${index}`);
     await Promise.all(keys.map((key) => lock.acquireLock('123', key, LONG)));
     proxies[2]?.refuse();
@@ -103,7 +99,7 @@ describe('An orphaned lock on a master that cannot delete it yet', () => {
   });
 
   it('does not keep the master without a vote while more releases follow', async () => {
-    const lock = await open(LONG);
+    const lock = await open({ restart_guard: LONG });
     const keys = Array.from({ length: 1000 }, (_, index) => `key ${index}`);
     await Promise.all(keys.map((key) => lock.acquireLock('123', key, LONG)));
     proxies[2]?.delay(10);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import { until } from '../support/until';
-import { addressesOf, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
 
 const TTL_MS = 30_000;
 /** Longer than any test. */
@@ -14,8 +14,7 @@ for (const size of [1, 3]) {
     this.timeout(60_000);
     const masters = useMasters(size);
     const locks = useLocks(TTL_MS);
-    const open = (): Promise<RedisLock> =>
-      locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const open = locks.opener(masters, GENEROUS_TIMEOUTS);
 
     it('never hold a key at the same time, and are all served', async () => {
       const clients = await Promise.all(Array.from({ length: 8 }, open));
@@ -63,7 +62,7 @@ for (const size of [1, 3]) {
 
     it('serve the readers that were queued behind a writer as soon as it gives up', async () => {
       const options = { ...GENEROUS_TIMEOUTS, retry_timeout: LONG_MS };
-      const slow = (): Promise<RedisLock> => locks.open({ connections: addressesOf(masters), options });
+      const slow = locks.opener(masters, options);
       const [reader, writer, firstLate, secondLate] = await Promise.all([open(), slow(), slow(), slow()]);
       await reader.acquireLease(null, 'prices', LONG_MS, SHARED);
       const stop = new AbortController();

@@ -27,8 +27,7 @@ describe('Masters that are quarantined because too few sources have their data',
     await Promise.all(servers.map((server) => server.stop()));
   });
 
-  const open = (restartGuardMs = LONG): Promise<RedisLock> =>
-    locks.open({ connections: addressesOf(servers), options: { restart_guard: restartGuardMs, retry_timeout: 10 } });
+  const open = locks.opener(() => ({ connections: addressesOf(servers) }), { restart_guard: LONG, retry_timeout: 10 });
   const addressOf = ({ port }: { readonly port: number }): object => ({ host: '127.0.0.1', port });
   const serverAt = (index: number): RedisServer => servers[index] ?? expect.fail('there is no such server');
   const waitForState = (lock: RedisLock, state: string, ...indexes: readonly number[]): Promise<void> =>
@@ -73,7 +72,7 @@ describe('Masters that are quarantined because too few sources have their data',
   });
 
   it('vote after the guard, and do not grant a held lock before its TTL has passed', async () => {
-    const [holder, other] = [await open(GUARD_MS), await open(GUARD_MS)];
+    const [holder, other] = [await open({ restart_guard: GUARD_MS }), await open({ restart_guard: GUARD_MS })];
     const lease = await holder.acquireLease('123', 'key', TTL_MS);
     await Promise.all([0, 1].map((index) => serverAt(index).restartEmpty()));
     let failedAttempts = 0;
@@ -93,7 +92,7 @@ describe('Masters that are quarantined because too few sources have their data',
   });
 
   it('wait for the whole guard, and get locks from the master that still has its data', async () => {
-    const lock = await open(GUARD_MS);
+    const lock = await open({ restart_guard: GUARD_MS });
     await waitForState(lock, 'ready', 0, 1, 2);
     const lease = await lock.acquireLease('123', 'key', LONG, { autoRenew: false });
     await until(async () => (await serverAt(2).command('EXISTS', 'key')) === 1, 'the third master has the lock');

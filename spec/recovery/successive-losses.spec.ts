@@ -1,7 +1,6 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import {
-  addressesOf,
   existsOnAll,
   existsOnNone,
   GENEROUS_TIMEOUTS,
@@ -49,7 +48,7 @@ describe('Three masters that lose their data in turn, each after the previous on
 
   const locks = useLocks();
   const masters = useMasters(3);
-  const open = (): Promise<RedisLock> => locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
 
   for (const [how, lose] of LOSSES) {
     it(`keep a renewed lease exclusive, and grant other keys throughout: ${how}`, async () => {
@@ -86,7 +85,7 @@ describe('Five masters, up to two of which lose their data at once', function ()
 
   const locks = useLocks();
   const masters = useMasters(5);
-  const open = (): Promise<RedisLock> => locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
 
   for (const [how, lose] of LOSSES) {
     it(`issue increasing fencing tokens: ${how}`, async () => {

@@ -1,8 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
-import type { RedisLock } from '../../lib';
-import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters, useProxies } from '../support/locks';
+import { GENEROUS_TIMEOUTS, LONG, useLocks, useMasters, useProxies } from '../support/locks';
 import { until } from '../support/until';
 
 describe('The async context of a request', () => {
@@ -26,8 +25,7 @@ describe('The async context of a request', () => {
     request.disable();
   });
 
-  const create = (options = {}): RedisLock =>
-    locks.create({ connections: addressesOf(proxies), options: { ...GENEROUS_TIMEOUTS, ...options } });
+  const create = locks.creator(proxies, GENEROUS_TIMEOUTS);
 
   async function expectBackgroundCommands(): Promise<void> {
     senders = [];

@@ -1,7 +1,6 @@
 import { expect } from 'chai';
-import type { RedisLock } from '../../lib';
 import { permitKey } from '../../lib/protocol/lockKinds';
-import { addressesOf, GENEROUS_TIMEOUTS, useLocks, useMasters, useProxies } from '../support/locks';
+import { GENEROUS_TIMEOUTS, useLocks, useMasters, useProxies } from '../support/locks';
 import { until } from '../support/until';
 
 const TTL_MS = 60_000;
@@ -13,11 +12,7 @@ describe('A full semaphore whose two permits are each missing on a different mas
   const masters = useMasters(3);
   const proxies = useProxies(masters);
   const locks = useLocks();
-  const open = (): Promise<RedisLock> =>
-    locks.open({
-      connections: addressesOf(proxies),
-      options: { ...GENEROUS_TIMEOUTS, retry_timeout: RETRY_MS, retry_jitter: 0 },
-    });
+  const open = locks.opener(proxies, { ...GENEROUS_TIMEOUTS, retry_timeout: RETRY_MS, retry_jitter: 0 });
 
   it('does not make a waiter ask for the two permits in a busy loop', async () => {
     const [holder, waiter] = [await open(), await open()];

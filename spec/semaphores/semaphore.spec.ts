@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
-import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
+import { GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
 
 const TTL_MS = LONG;
 const PERMITS = 3;
@@ -12,8 +12,7 @@ for (const size of [1, 3, 5]) {
     this.timeout(60_000);
     const masters = useMasters(size);
     const locks = useLocks();
-    const open = (): Promise<RedisLock> =>
-      locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const open = locks.opener(masters, GENEROUS_TIMEOUTS);
 
     it('has as many holders as permits, and never more', async () => {
       const clients = await Promise.all(Array.from({ length: CLIENTS }, open));

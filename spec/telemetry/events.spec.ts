@@ -42,15 +42,11 @@ describe('The events of a lock, from a healthy run to the loss of the quorum', f
   const tokens: unknown[] = [];
   let masters: readonly Master[] = [];
 
-  const open = (options: object): Promise<RedisLock> =>
-    locks.open(
-      {
-        connections: addressesOf(masters),
-        credential: { password: PASSWORD },
-        options: { ...GENEROUS_TIMEOUTS, ...options },
-      },
-      references,
-    );
+  const open = locks.opener(
+    () => ({ connections: addressesOf(masters), credential: { password: PASSWORD } }),
+    GENEROUS_TIMEOUTS,
+    () => references,
+  );
   const isSeen = (counter: string) => (): boolean => counters.of('incrementOne').some(([, name]) => name === counter);
 
   async function loseLocks(lock: RedisLock): Promise<void> {

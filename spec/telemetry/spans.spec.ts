@@ -30,11 +30,7 @@ describe('The OpenTelemetry spans', () => {
   let warnings: string[];
   let lock: RedisLock;
 
-  const create = (options = {}): RedisLock =>
-    locks.create(
-      { connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } },
-      collectWarnings(warnings),
-    );
+  const create = locks.creator(masters, GENEROUS_TIMEOUTS, () => collectWarnings(warnings));
   beforeEach(async () => {
     warnings = [];
     lock = create();

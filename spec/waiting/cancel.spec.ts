@@ -4,7 +4,7 @@ import type { RedisLock } from '../../lib';
 import { Rounds } from '../../lib/quorum/Rounds';
 import type { Master } from '../support/Master';
 import { until } from '../support/until';
-import { addressesOf, existsOnNone, LONG, useLocks, useMasters } from '../support/locks';
+import { existsOnNone, LONG, useLocks, useMasters } from '../support/locks';
 import {
   acquireEverywhere,
   inBackground,
@@ -32,7 +32,7 @@ for (const size of [1, 3]) {
     });
     afterEach(() => sandbox.restore());
 
-    const open = (): Promise<RedisLock> => locks.open({ connections: addressesOf(masters), options: NO_POLLING });
+    const open = locks.opener(masters, NO_POLLING);
     const acquire = (signal?: AbortSignal, timeout?: number): Promise<void> =>
       lock.acquireLock('123', 'key', LONG, timeout, signal);
     const master = (): Master => masters[0] ?? expect.fail('no master');

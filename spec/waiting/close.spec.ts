@@ -2,16 +2,7 @@ import { expect } from 'chai';
 import { InvalidStateException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../lib';
 import { until } from '../support/until';
-import {
-  addressesOf,
-  LONG,
-  setForeignLock,
-  existsOnNone,
-  thrownBy,
-  useLocks,
-  useMasters,
-  valuesOn,
-} from '../support/locks';
+import { LONG, setForeignLock, existsOnNone, thrownBy, useLocks, useMasters, valuesOn } from '../support/locks';
 import { acquireEverywhere, inBackground, channelsOn, NO_POLLING, promptly, untilWaiting } from '../support/waiting';
 
 const COUNT = 100;
@@ -25,8 +16,7 @@ describe('Callers that wait for a lock', () => {
     lock = await open();
   });
 
-  const open = (options: object = {}): Promise<RedisLock> =>
-    locks.open({ connections: addressesOf(masters), options: { ...NO_POLLING, ...options } });
+  const open = locks.opener(masters, NO_POLLING);
   const setForeignLocks = (): Promise<unknown> => Promise.all(masters.map((master) => setForeignLock(master, 'key')));
   /** Starts `count` calls, and expects each of them to throw CLOSED. */
   const closedCalls = (count: number): Promise<unknown> =>

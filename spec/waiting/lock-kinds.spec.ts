@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import type { RedisLock } from '../../lib';
 import { until } from '../support/until';
 import {
   addressesOf,
@@ -17,8 +16,7 @@ describe('A caller for whom the lock is available', () => {
   const masters = useMasters(1);
   const proxies = useProxies(masters);
   const locks = useLocks(DEFAULT_TTL_MS);
-  const open = (options: object = {}): Promise<RedisLock> =>
-    locks.open({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } });
+  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
 
   it('sends its own attempt, even if an earlier caller in its process found no free permit', async () => {
     const [here, there] = [await open(), await open()];

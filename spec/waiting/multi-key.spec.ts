@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import { sleep } from '../../lib/time/sleep';
 import { until } from '../support/until';
-import { addressesOf, DEFAULT_TTL_MS, LONG, useLocks, useMasters } from '../support/locks';
+import { DEFAULT_TTL_MS, LONG, useLocks, useMasters } from '../support/locks';
 import { acquireEverywhere, inBackground, NO_POLLING, promptly, untilWaiting } from '../support/waiting';
 
 /** How long a caller holds a single key. */
@@ -13,7 +13,7 @@ for (const size of [1, 3]) {
     const locks = useLocks(DEFAULT_TTL_MS);
     const masters = useMasters(size);
 
-    const open = (): Promise<RedisLock> => locks.open({ connections: addressesOf(masters), options: NO_POLLING });
+    const open = locks.opener(masters, NO_POLLING);
     const visit = async (lock: RedisLock, ...keys: readonly string[]): Promise<void> => {
       const lease = await lock.acquireLease('123', keys, LONG, { timeout: LONG });
       await lease.release();

@@ -3,7 +3,7 @@ import { ConflictException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../lib';
 import type { Master } from '../support/Master';
 import { RedisServer } from '../support/RedisServer';
-import { addressesOf, LONG, setForeignLock, thrownBy, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { LONG, setForeignLock, thrownBy, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
 import { inBackground, channelsOn, promptly } from '../support/waiting';
 
 interface Setting {
@@ -14,11 +14,7 @@ interface Setting {
 
 /** Defines the tests for waiters that get no notifications and can only poll. */
 function itPolls({ locks, masters, options }: Setting): void {
-  const open = (overrides: object = {}): Promise<RedisLock> =>
-    locks.open({
-      connections: addressesOf(masters),
-      options: { retry_timeout: 15, ...GENEROUS_TIMEOUTS, ...options, ...overrides },
-    });
+  const open = locks.opener(masters, { retry_timeout: 15, ...GENEROUS_TIMEOUTS, ...options });
 
   afterEach('no subscription was used', async () => {
     const stats = await Promise.all(masters.map((master) => master.command('INFO', 'commandstats')));

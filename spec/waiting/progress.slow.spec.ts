@@ -24,10 +24,10 @@ for (const target of ['3 masters', 'memory://'] as const) {
   describe(`A caller without a timeout, on ${target}`, () => {
     const masters = useMasters(target === 'memory://' ? 0 : 3);
     const locks = useLocks();
-    const open = (options: object = {}): Promise<RedisLock> => {
-      const connections = masters.length === 0 ? [{ uri: 'memory://moving' }] : addressesOf(masters);
-      return locks.open({ connections, options: { ...GENEROUS_TIMEOUTS, retry_timeout: RETRY_MS, ...options } });
-    };
+    const open = locks.opener(
+      () => ({ connections: masters.length === 0 ? [{ uri: 'memory://moving' }] : addressesOf(masters) }),
+      { ...GENEROUS_TIMEOUTS, retry_timeout: RETRY_MS },
+    );
     const readers = async (count: number): Promise<readonly Lease[]> => {
       const { read } = (await open()).readWriteLock('prices', { ttl: 60_000 });
       return Promise.all(Array.from({ length: count }, () => read.acquire({ timeout: 60_000 })));
@@ -118,11 +118,7 @@ for (const target of ['3 masters', 'memory://'] as const) {
 describe('A caller without a timeout that finds the key reserved for another waiter', () => {
   const masters = useMasters(3);
   const locks = useLocks();
-  const open = (): Promise<RedisLock> =>
-    locks.open({
-      connections: addressesOf(masters),
-      options: { ...GENEROUS_TIMEOUTS, retry_timeout: CHANGE_INTERVAL_MS },
-    });
+  const open = locks.opener(masters, { ...GENEROUS_TIMEOUTS, retry_timeout: CHANGE_INTERVAL_MS });
   const reserve = (keys: readonly string[], ms: number): Promise<unknown> =>
     Promise.all(
       masters.flatMap((master) => keys.map((key) => master.command('SET', key, `${RESERVED_PREFIX}another`, 'PX', ms))),

@@ -1,6 +1,5 @@
 import { expect } from 'chai';
-import type { RedisLock } from '../../lib';
-import { addressesOf, setForeignLock, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { setForeignLock, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
 import { keysOn } from '../support/waiting';
 import { until } from '../support/until';
 
@@ -12,8 +11,7 @@ const SHARED = { shared: true, timeout: LONG_MS } as const;
 describe('A waiting writer', () => {
   const masters = useMasters(3);
   const locks = useLocks(TTL_MS);
-  const open = (options: object = {}): Promise<RedisLock> =>
-    locks.open({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } });
+  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
 
   /**
    * Starts a writer that waits without retrying. Returns a function that aborts it, and the key of its waiter

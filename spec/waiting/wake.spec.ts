@@ -3,7 +3,7 @@ import { createSandbox } from 'sinon';
 import type { RedisLock } from '../../lib';
 import { Rounds } from '../../lib/quorum/Rounds';
 import { until } from '../support/until';
-import { addressesOf, existsOnAll, LONG, useLocks, useMasters, useProxies, valuesOn } from '../support/locks';
+import { existsOnAll, LONG, useLocks, useMasters, useProxies, valuesOn } from '../support/locks';
 import { acquireEverywhere, inBackground, NO_POLLING, rejectionOf, promptly, untilWaiting } from '../support/waiting';
 
 for (const size of [1, 3, 5]) {
@@ -18,8 +18,7 @@ for (const size of [1, 3, 5]) {
     });
     afterEach(() => sandbox.restore());
 
-    const open = (options: object = {}): Promise<RedisLock> =>
-      locks.open({ connections: addressesOf(masters), options: { ...NO_POLLING, ...options } });
+    const open = locks.opener(masters, NO_POLLING);
 
     it('acquires it after its release', async () => {
       const waiter = await open();
