@@ -75,7 +75,7 @@ describe('Argument validation', () => {
             fencingToken: null,
           }),
       ]) {
-        expect((await expectRejected(call(), 'BAD_KEY')).message).to.include(prefix + key);
+        expect((await expectRejected(call(), 'BAD_KEY')).details.getAsString('key')).to.equal(prefix + key);
       }
       expect(lock.getStatus().held).to.equal(0);
     });

@@ -42,7 +42,7 @@ describe('A holder whose instance is closed', () => {
       const thrown = await thrownBy(outcome, InvalidStateException, 'CLOSED');
 
       expect(thrown).to.have.property('result').that.eqls({ rows: 7 });
-      expect(thrown.message).to.contain('"key"');
+      expect(thrown.details.getAsString('key')).to.equal('key');
     });
 
     it('has its own error passed on by withLock', async () => {

@@ -78,7 +78,7 @@ describe('The first call while Redis is not up yet', () => {
     const [error] = await Promise.all([thrownBy(call, ConflictException, 'LOCK_TIMEOUT'), startRedisLater()]);
 
     expect(error.message).to.include('The timeout was 4000 ms');
-    expect(Number(/in (\d+) ms/.exec(error.message)?.[1])).to.be.at.least(4000);
+    expect(error.details.getAsInteger('waitedMs')).to.be.at.least(4000);
   });
 
   it('ends at outage_timeout', async () => {

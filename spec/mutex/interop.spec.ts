@@ -90,7 +90,7 @@ for (const size of [1, 3]) {
       await onEach('SET', 'key', 'theirs');
       const thrown = await thrownBy(lock.acquireLock('123', 'key', LONG, 0), ConflictException, 'LOCK_TIMEOUT');
 
-      expect(thrown.message).to.include('key');
+      expect(thrown.details.getAsString('key')).to.equal('key');
       expect(await onEach('PTTL', 'key')).to.deep.equal(oncePerMaster(-1));
     });
 

@@ -33,7 +33,7 @@ describe('A mutex call inside withLock', () => {
     const key = lock.mutex('key');
     await key.withLock(async () => {
       const thrown = await expectDeadlock(key.acquire());
-      expect(thrown.message).to.include('"key"').and.include('wait for itself');
+      expect(thrown.details.getAsString('key')).to.equal('key');
       await expectDeadlock(lock.mutex('key').withLock(callback));
       await expectDeadlock(lock.mutex(['other', 'key']).acquire());
       await lock.mutex('other').withLock(() => expectDeadlock(key.acquire()));

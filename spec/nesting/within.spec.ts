@@ -100,7 +100,9 @@ describe('A call within a lease', () => {
     const key = (await open()).mutex('key');
     const outer = await key.acquire();
     const inner = await key.acquire({ within: outer });
-    expect(() => inner.handOver()).to.throw(InvalidStateException, /belongs to the enclosing call/);
+    expect(() => inner.handOver())
+      .to.throw(InvalidStateException)
+      .with.property('code', 'NOT_HELD');
     await thrownBy(inner.release({ keepFor: LONG }), InvalidStateException, 'NOT_HELD');
     expect((await inner.release()).kind).to.equal('handed-over');
 

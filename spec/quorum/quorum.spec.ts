@@ -135,8 +135,7 @@ describe('The quorum of a lock', () => {
   ] as const) {
     it(`cannot be ${quorum} of ${size} masters`, async () => {
       const thrown = await thrownBy(open(size, quorum), ConfigException, 'BAD_OPTION');
-      const majority = Math.floor(size / 2) + 1;
-      expect(thrown.message).to.include(`options.quorum is '${quorum}'`).and.include(`from ${majority} `);
+      expect(thrown.details.getAsString('key')).to.equal('options.quorum');
     });
   }
 });

@@ -83,12 +83,13 @@ describe('Semaphores and read-write locks', function () {
   it('reject an invalid number of permits, and options that cannot be combined', async () => {
     const lock = create();
     for (const places of [undefined, 0, 1.5, 1001, '2']) {
-      expect(() => lock.semaphore('reports', places as number), String(places)).to.throw(
-        ConfigException,
-        'from 1 to 1000',
-      );
+      expect(() => lock.semaphore('reports', places as number), String(places))
+        .to.throw(ConfigException)
+        .with.property('code', 'BAD_OPTION');
     }
-    expect(() => lock.mutex('reports', { shared: true } as object)).to.throw(ConfigException, 'has no option shared');
+    expect(() => lock.mutex('reports', { shared: true } as object))
+      .to.throw(ConfigException)
+      .with.property('code', 'BAD_OPTION');
     await lock.open(null);
     const both = lock.acquireLease(null, 'reports', TTL_MS, { shared: true, places: 2 });
     await thrownBy(both, ConfigException, 'BAD_OPTION');

@@ -76,8 +76,8 @@ describe('The argument of configure', () => {
 describe('The constructor of a lock', () => {
   it('validates its configuration in the same way as configure', async () => {
     const badOption = await configErrorOf(() => new RedisLock({ options: { ttl: 1 } }));
-    expect(badOption.message).to.include("options.ttl is '1'");
-    expect((await configErrorOf(() => new RedisLock('hunter2'))).message).to.include('is not a URI');
+    expect([badOption.code, badOption.details.getAsString('key')]).to.eql(['BAD_OPTION', 'options.ttl']);
+    expect((await configErrorOf(() => new RedisLock('hunter2'))).code).to.equal('BAD_CONNECTION');
     const duplicate = await configErrorOf(() => new RedisLock(['redis://a', 'redis://a']).open('123'));
     expect(duplicate.code).to.equal('DUPLICATE_MASTER');
   });

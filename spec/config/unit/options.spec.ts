@@ -164,7 +164,7 @@ describe('The options in a configuration', () => {
   it('are rejected when they are not a section', async () => {
     const error = await configErrorOf(() => parseConfig({ options: 'fast' }));
     expect(error.code).to.equal('BAD_OPTION');
-    expect(error.message).to.include("options is 'fast'");
+    expect(error.details.getAsString('key')).to.equal('options');
   });
 
   it('keep a value that may be a secret out of the error', async () => {

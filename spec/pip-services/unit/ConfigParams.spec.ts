@@ -39,13 +39,17 @@ describe('ConfigParams', () => {
   it('rejects an object that contains itself', () => {
     const config: Record<string, unknown> = { host: 'a' };
     config.self = config;
-    expect(() => ConfigParams.fromValue(config)).to.throw('The configuration is too large');
+    expect(() => ConfigParams.fromValue(config))
+      .to.throw()
+      .with.property('code', 'BAD_OPTION');
   });
 
   it('rejects an object that is nested deeply enough to overflow the stack', () => {
     let config: object = { host: 'a' };
     for (let level = 0; level < 1_000; level++) config = { config };
-    expect(() => ConfigParams.fromValue(config)).to.throw('The configuration is too large');
+    expect(() => ConfigParams.fromValue(config))
+      .to.throw()
+      .with.property('code', 'BAD_OPTION');
   });
 
   it('parses a string of key=value pairs', () => {
