@@ -15,7 +15,7 @@ describe('A lease that is handed over', function () {
   // Starting a child process can be slow on a busy machine.
   this.timeout(300_000);
 
-  const locks = useLocks();
+  const locks = useLocks(Infinity);
   const masters = useMasters(3);
   const children: ChildProcess[] = [];
   afterEach(async () => {

@@ -23,7 +23,7 @@ const MARKER = 'job redlock:once';
 const HOUR_MS = 3_600_000;
 
 describe('The run marker of a job', () => {
-  const locks = useLocks();
+  const locks = useLocks(Infinity);
   const masters = useMasters(3);
   const proxies = useProxies(masters);
   const start = useCommand(() => urisOf(masters));

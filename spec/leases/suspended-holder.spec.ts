@@ -14,7 +14,7 @@ describe('A holder whose process is suspended for longer than its TTL', function
   // Another process has to start, and the machine may be busy.
   this.timeout(300_000);
 
-  const locks = useLocks();
+  const locks = useLocks(Infinity);
   const masters = useMasters(3);
   let child: ChildProcess | null = null;
   afterEach(async () => {
