@@ -1,0 +1,157 @@
+/**
+ * Lets a unit spec use the public API on the servers of the simulation, which run the real Lua scripts. Time is virtual, so
+ * a quarantine takes no real time, and a spec can act between any two messages however busy the machine is.
+ */
+import net from 'node:net';
+import { createSandbox, type SinonFakeTimers } from 'sinon';
+import { RedisLock } from '../../lib';
+import { GUARD_KEY } from '../../lib/protocol/constants';
+import { Environment, type ScheduledEvent } from '../simulation/environment/Environment';
+import { Machine } from '../simulation/environment/Machine';
+import { SimulatedProcess } from '../simulation/environment/SimulatedProcess';
+import type { Link } from '../simulation/network/Link';
+import { Network } from '../simulation/network/Network';
+import { Servers } from '../simulation/server/Servers';
+import { SimulatedServer } from '../simulation/server/SimulatedServer';
+import { TIMERS } from './fakeTimers';
+
+export const GUARD_MS = 10_000;
+
+/** The mean time that a message takes in one direction. */
+const LATENCY_MS = 4;
+
+/** Enough to connect, and for a few dozen round trips. It is too short for a lock of {@link GUARD_MS} to expire. */
+export const SETTLING_MS = GUARD_MS / 4;
+
+/** Runs the events of the simulated network on Sinon's clock, which the library's timers use too. */
+class FakeTimerEnvironment extends Environment {
+  constructor(private readonly clock: SinonFakeTimers) {
+    super(1);
+    const startMs = this.wallMs;
+    clock.setSystemTime(startMs);
+    Object.defineProperty(this, 'nowMs', { get: () => clock.now - startMs });
+  }
+
+  override schedule(atMs: number, run: () => void): ScheduledEvent {
+    const event = { isCancelled: false } as ScheduledEvent;
+    this.clock.setTimeout(() => event.isCancelled || run(), Math.ceil(Math.max(0, atMs - this.nowMs)));
+    return event;
+  }
+
+  override scheduleFor(_process: SimulatedProcess, atMs: number, run: () => void): ScheduledEvent {
+    return this.schedule(atMs, run);
+  }
+
+  override setTimeout(ms: number, run: () => void): ScheduledEvent {
+    return this.schedule(this.nowMs + ms, run);
+  }
+}
+
+/** Servers and a clock that are new for each test. Time passes only within the asynchronous methods. */
+class VirtualMasters {
+  readonly #sandbox = createSandbox();
+  readonly #locks: RedisLock[] = [];
+  #clock!: SinonFakeTimers;
+  #servers!: Servers;
+  #linkTo!: (server: SimulatedServer) => Link;
+
+  start(): void {
+    this.#clock = this.#sandbox.useFakeTimers({ toFake: [...TIMERS, 'Date', 'performance', 'hrtime'] });
+    const environment = new FakeTimerEnvironment(this.#clock);
+    const host = new SimulatedProcess(environment, new Machine(environment, 'host'), 'spec');
+    environment.running = host;
+    this.#servers = new Servers((name) => new SimulatedServer(environment, name, 1));
+    const network = new Network(environment, this.#servers, () => LATENCY_MS);
+    this.#linkTo = (server) => network.link(host, server);
+    const connect = (options: net.TcpNetConnectOpts): unknown => network.connect(options.host ?? '');
+    this.#sandbox.replace(net, 'connect', connect as typeof net.connect);
+    this.#sandbox.replace(Math, 'random', () => environment.random.next());
+    // The proposals for fencing tokens are based on this.
+    Object.defineProperty(performance, 'timeOrigin', { value: Date.now() - performance.now() });
+  }
+
+  /** The servers to which the names of the three masters lead. */
+  get all(): readonly [SimulatedServer, SimulatedServer, SimulatedServer] {
+    return [this.#servers.at(0), this.#servers.at(1), this.#servers.at(2)];
+  }
+
+  /** Points the name of a master at a new, empty server, and returns that. The old one keeps its connections. */
+  replace(index: number): SimulatedServer {
+    return this.#servers.exchange(index, true);
+  }
+
+  /** Holds back the replies of a server, which goes on running commands. */
+  delayReplies(server: SimulatedServer, forMs: number): void {
+    this.#linkTo(server).cut('reply', forMs);
+  }
+
+  /** Creates a lock, which plays the part of one process. It is closed after the test. */
+  create(options: object = {}): RedisLock {
+    const lock = new RedisLock();
+    this.#locks.push(lock);
+    const connections = ['m0', 'm1', 'm2'].map((host) => ({ host, port: 6379 }));
+    lock.configure({ connections, options: { restart_guard: GUARD_MS, ...options } });
+    return lock;
+  }
+
+  /** Opens a new lock, and lets it connect to all masters that are up. */
+  async open(options: object = {}): Promise<RedisLock> {
+    const lock = this.create(options);
+    await this.run(lock.open(null));
+    await this.advance(50 * LATENCY_MS);
+    return lock;
+  }
+
+  async advance(ms: number): Promise<void> {
+    await this.#clock.tickAsync(ms);
+  }
+
+  /** Checks the condition after every event, and stops the time as soon as it holds. */
+  async advanceUntil(condition: () => boolean, limitMs = SETTLING_MS): Promise<void> {
+    const endMs = this.#clock.now + limitMs;
+    await this.advance(0);
+    while (!condition()) {
+      if (this.#clock.now > endMs || this.#clock.countTimers() === 0) {
+        throw new Error(`This did not happen within ${limitMs} ms of virtual time: ${String(condition)}`);
+      }
+      await this.#clock.nextAsync();
+    }
+  }
+
+  /** Lets time pass until a call has settled, and returns its result. */
+  async run<T>(call: Promise<T>, limitMs = SETTLING_MS): Promise<T> {
+    let hasCallSettled = false;
+    void Promise.allSettled([call]).then(() => (hasCallSettled = true));
+    await this.advanceUntil(() => hasCallSettled, limitMs);
+    return call;
+  }
+
+  async stop(): Promise<void> {
+    try {
+      await this.run(Promise.all(this.#locks.splice(0).map((lock) => lock.close(null))), 10 * GUARD_MS);
+    } finally {
+      this.#sandbox.restore();
+    }
+  }
+}
+
+/** Registers the hooks that replace and restore the timers and the network. Call it in the body of a suite. */
+export function useVirtualMasters(): VirtualMasters {
+  const masters = new VirtualMasters();
+  beforeEach('start the virtual masters', () => masters.start());
+  afterEach('close the locks and stop the virtual masters', () => masters.stop());
+  return masters;
+}
+
+export function hasKey({ keyspace }: SimulatedServer, key: string): boolean {
+  return keyspace.get(key) !== null;
+}
+
+export function restartEmpty(server: SimulatedServer): void {
+  server.crash();
+  server.start('lost');
+}
+
+export function setHighestFencingToken({ keyspace }: SimulatedServer, token: number): void {
+  (keyspace.get(GUARD_KEY)?.value as Map<string, string>).set('highest', String(token));
+}
