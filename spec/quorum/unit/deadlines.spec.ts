@@ -1,0 +1,84 @@
+import { expect } from 'chai';
+import type { Master } from '../../../lib/master/Master';
+import { ROUND_LIMIT_MS } from '../../../lib/protocol/constants';
+import type { AttemptResult, ExtendResult } from '../../../lib/quorum/QuorumLock';
+import { Rounds } from '../../../lib/quorum/Rounds';
+import { nextTick } from '../../support/fakeTimers';
+import { FakeMaster } from './FakeMaster';
+
+const LONG_TTL_MS = 10 * ROUND_LIMIT_MS;
+const SHORT_TTL_MS = 1_000;
+const SHORT_VALIDITY_MS = SHORT_TTL_MS - 10 - 2;
+
+describe('A slow round', () => {
+  let masters: readonly [FakeMaster, FakeMaster, FakeMaster];
+  let rounds: Rounds;
+  let nowMs: number;
+
+  beforeEach(() => {
+    masters = [new FakeMaster('a'), new FakeMaster('b'), new FakeMaster('c')];
+    nowMs = 0;
+    const clock = { monotonicMs: () => nowMs, wallMs: () => nowMs };
+    const settings = { driftFactor: 0.01, nodeTimeoutMs: 0, owner: 'us' };
+    rounds = new Rounds(masters as unknown as readonly Master[], 2, settings, false, clock, () => true);
+  });
+
+  /** Delays the replies of these masters to a round. */
+  async function delay<T>(byMs: number, slow: readonly FakeMaster[], start: () => Promise<T>): Promise<T> {
+    for (const master of slow) master.state = 'late';
+    const result = start();
+    await nextTick();
+    nowMs += byMs;
+    for (const master of slow) master.sendReplies();
+    await rounds.waitUntilIdle();
+    await nextTick();
+    return result;
+  }
+
+  const acquire = (key: string): Promise<AttemptResult> => rounds.acquire([key], LONG_TTL_MS, null);
+
+  /** Acquires a lock, and returns a function that extends it. */
+  async function hold(key: string): Promise<(ttlMs: number) => Promise<ExtendResult>> {
+    const attempt = await delay(0, [], () => acquire(key));
+    if (attempt.kind !== 'granted') expect.fail(`the result was ${attempt.kind}`);
+    return (ttlMs) => rounds.extend(attempt.quorumLock, ttlMs, true);
+  }
+
+  it('grants no lock from the round limit on, although most of the TTL is left', async () => {
+    const inTime = await delay(ROUND_LIMIT_MS - 1, masters, () => acquire('first'));
+    const late = await delay(ROUND_LIMIT_MS, masters, () => acquire('second'));
+
+    expect([inTime.kind, late.kind]).to.eql(['granted', 'no-quorum']);
+  });
+
+  it('extends no lock from the round limit on', async () => {
+    const extend = await hold('key');
+    const inTime = await delay(ROUND_LIMIT_MS - 1, masters, () => extend(LONG_TTL_MS));
+    const late = await delay(ROUND_LIMIT_MS, masters, () => extend(LONG_TTL_MS));
+
+    expect([inTime.kind, late.kind]).to.eql(['extended', 'no-quorum']);
+  });
+
+  it('extends no lock if the new validity has run out', async () => {
+    const extend = await hold('key');
+    const inTime = await delay(SHORT_VALIDITY_MS - 1, masters, () => extend(SHORT_TTL_MS));
+    const late = await delay(SHORT_VALIDITY_MS, masters, () => extend(SHORT_TTL_MS));
+
+    expect([inTime.kind, late.kind]).to.eql(['extended', 'expired']);
+  });
+
+  it('repairs no master after the validity has run out, because that could revive a lost lock', async () => {
+    const extend = await hold('key');
+    const [, , slow] = masters;
+    const isRepairedAfter = async (ms: number): Promise<boolean> => {
+      slow.tokens.clear();
+      await delay(ms, [slow], () => extend(SHORT_TTL_MS));
+      return slow.tokens.has('key');
+    };
+
+    expect([await isRepairedAfter(SHORT_VALIDITY_MS - 1), await isRepairedAfter(SHORT_VALIDITY_MS)]).to.eql([
+      true,
+      false,
+    ]);
+  });
+});

@@ -1,0 +1,56 @@
+import { expect } from 'chai';
+import { decideAdmission, hasKeptFencingCounter } from '../../../lib/admission/admissionRules';
+import type { MasterView } from '../../../lib/admission/membership';
+import { buildView, OTHER, ownMembership, type ViewOptions } from './guardStates';
+
+/** Whether a process that has just started with these members admits the candidate without a copy. */
+function isFounder(members: string, candidate: MasterView, ...peers: readonly MasterView[]): boolean {
+  return decideAdmission(ownMembership(members), candidate, peers, false).kind === 'admit';
+}
+
+function viewsOf(ids: string, options: ViewOptions = {}): [MasterView, ...MasterView[]] {
+  return [...ids].map((id) => buildView(id, options)) as [MasterView, ...MasterView[]];
+}
+
+describe('A bootstrap', () => {
+  it('needs readings of a majority, and not just of half of the masters', () => {
+    const idle = { hasServed: true, hasOutlivedGuard: true };
+
+    expect(isFounder('ABCD', ...viewsOf('ABC', idle))).to.equal(true);
+    expect(isFounder('ABCD', ...viewsOf('AB', idle))).to.equal(false);
+  });
+
+  it('does not take empty masters for new ones if an overlapping membership lists them', () => {
+    const empty = viewsOf('AB', { isPristine: true });
+
+    expect(isFounder('ABC', ...empty, buildView('C'))).to.equal(true);
+    expect(isFounder('ABC', ...empty, buildView('C', { memberships: { [OTHER]: 'ABCD' } }))).to.equal(false);
+  });
+
+  it('leaves a master that has lost data out of a new installation', () => {
+    expect(isFounder('ABC', buildView('C'), ...viewsOf('AB', { isPristine: true }))).to.equal(false);
+  });
+
+  it('takes restarted masters for idle ones only if a majority has kept its heartbeats', () => {
+    const restarted = (longRunning: string): [MasterView, ...MasterView[]] =>
+      [...'ABCD'].map((id) =>
+        buildView(id, { hasRunForGuard: longRunning.includes(id), guardState: { runId: id } }),
+      ) as [MasterView];
+
+    expect(['ABC', 'AB'].map((ids) => isFounder('ABCD', ...restarted(ids)))).to.eql([true, false]);
+  });
+
+  it('needs masters that are admitted for every overlapping membership that lists them', () => {
+    const inBoth = { memberships: { [OTHER]: 'ABCD', third: 'ABCE' } };
+    const inOne = buildView('A', { memberships: { [OTHER]: 'ABCD' } });
+
+    expect(isFounder('ABC', ...viewsOf('ABC', inBoth))).to.equal(true);
+    expect(isFounder('ABC', inOne, ...viewsOf('BC', inBoth))).to.equal(false);
+  });
+
+  it('does not trust the fencing counter of a founder that has restarted', () => {
+    const founders = [buildView('A', { hasServed: true }), buildView('A', { hasRunForGuard: true })];
+
+    expect(founders.map(hasKeptFencingCounter)).to.eql([true, false]);
+  });
+});
