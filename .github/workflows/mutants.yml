@@ -1,0 +1,24 @@
+# A spec can lose its power to fail without anybody noticing, because it stays green. This workflow plants known bugs, and
+# fails if the specs no longer catch one.
+name: Mutants
+
+on:
+  schedule:
+    - cron: '43 4 * * 1'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  check:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci
+      - run: npm run check:mutants

@@ -1,0 +1,14 @@
+import { ADMISSION_MUTANTS } from './lists/admission';
+import { FENCING_MUTANTS } from './lists/fencing';
+import { JOB_MUTANTS } from './lists/jobs';
+import { MEMBERSHIP_MUTANTS } from './lists/memberships';
+import { ROUND_MUTANTS } from './lists/rounds';
+import type { Mutant } from './Mutant';
+
+export const MUTANTS: readonly Mutant[] = [
+  ...ROUND_MUTANTS,
+  ...FENCING_MUTANTS,
+  ...JOB_MUTANTS,
+  ...ADMISSION_MUTANTS,
+  ...MEMBERSHIP_MUTANTS,
+];
