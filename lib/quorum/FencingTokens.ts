@@ -86,7 +86,6 @@ export class FencingTokens {
    * one.
    */
   #isAccepted(proposal: FencingProposal): boolean {
-    if (proposal.acceptedCount < this.quorum) return false;
     const accepted = proposal.mastersThat('accepted');
     if (accepted.length < this.quorum) return false;
     return this.rounds.hasJointQuorum(() => [accepted, proposal.mastersThat('accepted', 'refused')]);
