@@ -181,7 +181,6 @@ export function hasJointQuorum(
   responded: MasterIds,
 ): boolean {
   return overlapping.every((other) => {
-    if (other.jointQuorum === 'unnecessary') return true;
     const needed = blockingSetSize(other.size);
     if (countCommon(other.members, granted) >= needed) return true;
     // Only silence waives the requirement. A master that responded without granting may hold the other side's lock.
