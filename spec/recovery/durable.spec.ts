@@ -1,9 +1,16 @@
+import { execFile } from 'node:child_process';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { createSandbox } from 'sinon';
 import type { RedisLock } from '../../lib';
 import { GUARD_KEY } from '../../lib/protocol/constants';
 import { Master } from '../../lib/master/Master';
 import { WRITE_FENCING_TOKEN } from '../../lib/protocol/fencing';
+import { findProgram } from '../examples/programs';
+import { incarnationOf } from '../support/guardRecords';
 import { addressesOf, collectWarnings, GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
 import { TcpProxy } from '../support/TcpProxy';
@@ -48,6 +55,36 @@ describe('Masters with options.durable', function () {
 
     expect(await other.tryAcquireLock('123', 'key', LONG)).to.equal(false);
     expect(warnings.filter((warning) => /recovering|quarantined/.test(warning))).to.deep.equal([]);
+  });
+
+  it('do not take a backup with redis-cli --rdb for a replica', async () => {
+    const first = await open(PERSISTING, []);
+    await first.close(null);
+    const server = servers[0] ?? expect.fail('there is no server');
+    const incarnation = await incarnationOf(server);
+    // The server waits for more replicas before it sends the data, so the backup lasts until that delay is taken away.
+    await server.command('CONFIG', 'SET', 'repl-diskless-sync', 'yes');
+    await server.command('CONFIG', 'SET', 'repl-diskless-sync-delay', 3600);
+    const folder = await mkdtemp(join(tmpdir(), 'redlock-backup-'));
+    try {
+      const args = ['-h', '127.0.0.1', '-p', String(server.port), '--rdb', join(folder, 'dump.rdb')];
+      const backup = promisify(execFile)(findProgram('redis-cli', 'redis-tools'), args);
+      const isListed = async (): Promise<boolean> =>
+        String(await server.command('INFO', 'replication')).includes('connected_slaves:1');
+      await until(isListed, 'the backup has begun');
+      const config = { connections: addressesOf(servers), options: { ...GENEROUS_TIMEOUTS, durable: true } };
+      const lock = await locks.open(config);
+      await waitUntilReady(lock);
+      await lock.close(null);
+      await server.command('CONFIG', 'SET', 'repl-diskless-sync-delay', 0);
+      await backup;
+      await server.restart();
+      await waitUntilReady(await locks.open(config));
+    } finally {
+      await rm(folder, { recursive: true });
+    }
+
+    expect(await incarnationOf(server)).to.equal(incarnation);
   });
 
   it('accept a fencing token whose write was lost with the connection when they restarted', async () => {

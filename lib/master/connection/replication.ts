@@ -1,6 +1,7 @@
 /** Commands about a master's replicas and its cluster. */
 
 import { nullIfDenied } from '../replies';
+import { showsReplica } from '../ServerInfo';
 import { type ClusterNode, parseClusterNodes } from '../topology/clusterReplies';
 import type { ServerConnection } from './Connection';
 
@@ -11,5 +12,5 @@ export async function fetchClusterNodes(connection: ServerConnection): Promise<r
 /** Whether a replica is connected to the server; false if INFO is denied. */
 export async function checkForReplicas(connection: ServerConnection): Promise<boolean> {
   const info = await nullIfDenied(connection.call('INFO', 'replication'));
-  return /^connected_slaves:[1-9]/m.test(String(info));
+  return showsReplica(String(info));
 }

@@ -15,6 +15,17 @@ describe('ServerInfo', () => {
     expect(['master', 'slave', 'replica'].map((role) => parse(`role:${role}`).isReplica)).to.eql([false, true, true]);
   });
 
+  it('does not count a backup as a replica, but does count a replica that announces no port', () => {
+    const backup = 'slave0:ip=::1,port=0,state=wait_bgsave,offset=0,lag=0';
+    const replica = (port: number, offset: number): string =>
+      `slave1:ip=10.0.0.2,port=${port},state=online,offset=${offset},lag=0`;
+
+    expect(parse('connected_slaves:1', backup).hasReplicas).to.equal(false);
+    expect(parse('connected_slaves:2', backup, replica(6379, 0)).hasReplicas).to.equal(true);
+    expect(parse('connected_slaves:2', backup, replica(0, 14)).hasReplicas).to.equal(true);
+    expect(parse('connected_slaves:1').hasReplicas).to.equal(true);
+  });
+
   it('recognizes the versions whose scripts ignore min-replicas-to-write', () => {
     const ignores = (version: string): boolean => parse(`redis_version:${version}`).scriptsIgnoreMinReplicas;
 
