@@ -254,7 +254,6 @@ export class GuardStore {
       this.followsActiveMembership = true;
       this.#useStoredGuard(record.guardMs ?? legacyEntry.guardMs);
     }
-    if (this.admittedIdOf(reading) !== null) this.#quarantine.onSeenAdmitted(master);
     this.#overlapping = null;
     // A late reply on an abandoned connection must not replace the reading of the current one.
     if (!signal.aborted) this.#lastReadings.set(master, reading);
@@ -400,7 +399,6 @@ export class GuardStore {
   ): Heartbeat {
     const { server, record, guardState, ageTracker } = reading;
     const entry = guardState.entries[entryId];
-    const guardMs = this.#guardToStoreMs(reading, entry);
     return {
       membership: this.membership,
       entryId,
@@ -409,8 +407,7 @@ export class GuardStore {
       incarnationAgeMs: ageTracker.minAgeMs(guardState.incarnation),
       activeForMs: this.#membershipAgeMs(reading, entryId),
       settings: {
-        guardMs,
-        quarantineMs: status === 'admitted' ? undefined : this.#quarantine.lengthToStoreMs(entry, guardMs),
+        guardMs: this.#guardToStoreMs(reading, entry),
         wasSeenActive: (status ?? 'pending') === 'pending' && this.wasSeenActive ? true : undefined,
         replicatedMembers: collectReplicatedMembers(this.masters, this.readings),
       },

@@ -75,7 +75,7 @@ export function hasExpiredByMasterClock(entry: MembershipEntry, record: GuardRec
 }
 
 function entryExpiryMs(entry: MembershipEntry, record: GuardRecord): number {
-  return membershipExpiryMs(Math.max(entry.guardMs, entry.quarantineMs ?? 0, record.guardMs ?? 0));
+  return membershipExpiryMs(Math.max(entry.guardMs, record.guardMs ?? 0));
 }
 
 export function toMasterView(reading: GuardReading, context: ViewContext): MasterView {

@@ -32,7 +32,7 @@ export interface Heartbeat {
   /** A lower bound on the age of the membership at `timestamp`. */
   readonly activeForMs: number;
   /** Stored in the entry as they are. */
-  readonly settings: Pick<MembershipEntry, 'guardMs' | 'quarantineMs' | 'wasSeenActive' | 'replicatedMembers'>;
+  readonly settings: Pick<MembershipEntry, 'guardMs' | 'wasSeenActive' | 'replicatedMembers'>;
   /** Stored in the guard state as it is. */
   readonly durableAtMs: number | undefined;
 }
@@ -56,7 +56,7 @@ export function isHeartbeatDue(state: GuardState, heartbeat: Heartbeat, lastHear
   // Until an age is stored, every new process would count it from zero.
   const lacksAges = !isRecorded(state.incarnationAge) || !isRecorded(entry.activeFor);
   // The entry expires by the guard that is stored in it, so a longer one must get there at once.
-  const hasOtherGuard = entry.guardMs !== settings.guardMs || entry.quarantineMs !== settings.quarantineMs;
+  const hasOtherGuard = entry.guardMs !== settings.guardMs;
   // This is also true if the time is about to be added or removed.
   const isDurableOutdated = Math.abs((durableAtMs ?? 0) - (state.durableAtMs ?? 0)) >= intervalMs;
   // This is what reveals a failover later.

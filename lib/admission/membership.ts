@@ -302,7 +302,7 @@ function compareAges(own: Membership, otherId: MembershipId, views: readonly Mas
   const otherExpiryMs = membershipExpiryMs(otherGuardMs);
 
   // An upper bound on the time since its last heartbeat, capped at the time after which its entries normally expire.
-  // They can last longer, as `hasExpired` also honours a quarantine or an override. The cap keeps such an entry from
+  // They can last longer, as `hasExpired` also honours an override. The cap keeps such an entry from
   // blocking us for longer than `maxWaitMs`: after that, `haveCoexisted` is true even without heartbeats. Every lock
   // from before our start has expired by then.
   const heartbeatAges = views.map((view) => view.heartbeatAgeMs.get(otherId) ?? Infinity);

@@ -41,18 +41,6 @@ describe("A process without the service's options", function () {
     expect(await attempt(await openSettled(locks, servers, SERVICE), 'job')).to.equal('NO_QUORUM');
   });
 
-  it('does not end that quarantine if the masters have stored the shorter restart_guard', async () => {
-    const first = await openSettled(locks, servers, SHORT_GUARD);
-    const service = await openSettled(locks, servers, SERVICE);
-    await first.close(null);
-    await service.acquireLock(null, 'job', LONG);
-    await emptyAllMasters(service);
-    await openSettled(locks, servers, SHORT_GUARD);
-    await sleep(PAST_SHORT_GUARD_MS);
-
-    expect(await attempt(await openSettled(locks, servers, SERVICE), 'job')).to.equal('NO_QUORUM');
-  });
-
   it('does not end that quarantine by reaching the masters under other addresses', async () => {
     const service = await openSettled(locks, servers, SERVICE);
     await service.acquireLock(null, 'job', LONG);

@@ -55,7 +55,7 @@ export function buildHeartbeat(overrides: Partial<Heartbeat> = {}): Heartbeat {
     timestamp: { hostId: 'host', uptimeMs: 500_000, wallMs: 9_000_000 },
     incarnationAgeMs: 0,
     activeForMs: 0,
-    settings: { guardMs: 60_000, quarantineMs: undefined, replicatedMembers: {} },
+    settings: { guardMs: 60_000, replicatedMembers: {} },
     durableAtMs: undefined,
     ...overrides,
   };

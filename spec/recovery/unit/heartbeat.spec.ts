@@ -77,7 +77,6 @@ describe('Whether a heartbeat is due', () => {
     ["the incarnation's age is not stored", { ...current, incarnationAge: UNKNOWN_AGE }, HEARTBEAT],
     ["the membership's age is not stored", { ...current, entries: { [OWN]: buildEntry() } }, HEARTBEAT],
     ['the guard has changed', current, withSettings({ guardMs: 120_000 })],
-    ['this process needs a longer quarantine', current, withSettings({ quarantineMs: 120_000 })],
     ['options.durable is not stored yet', current, buildHeartbeat({ durableAtMs: 9_000_000 })],
     ['options.durable is to be removed', { ...current, durableAtMs: 9_000_000 }, HEARTBEAT],
     ['the server has its first replica', current, buildHeartbeat({ hasReplicas: true })],
