@@ -58,6 +58,9 @@
  * 2. By **copy**, if a blocking set of admitted masters can note its ballot and supply their locks (`LockCopier`).
  * 3. By **quarantine** otherwise: it waits until every lock that it lost has expired (`QuarantinePolicy`).
  *
+ * Run markers outlive all of these waits. So whichever way applies, a master that is new to the others or has lost data
+ * copies from the peers that it can reach before it votes (`history.ts`).
+ *
  * From then on, a timer reads the record again and writes heartbeats (`heartbeat.ts`). The entries that it finds reveal
  * other memberships on the same masters. While one of them overlaps ours, a lock needs a **joint quorum**: our own
  * quorum plus a blocking set of that membership (`membership.ts`).
@@ -72,6 +75,7 @@ import type { ServerInfo } from '../master/ServerInfo';
 import { GUARD_OVERRIDE_FIELD_PREFIX } from '../protocol/constants';
 import { admissionProof, membershipField, placeholderProof, readGuardRecord } from '../protocol/guardScripts';
 import { Timer } from '../time/Timer';
+import type { AdmissionOwner } from './AdmissionOwner';
 import type { AdmissionContext, GuardReading } from './guardReading';
 import { GuardStore } from './GuardStore';
 import { hasJointQuorum, heartbeatIntervalMs, type MasterIds, type Membership, membershipExpiryMs } from './membership';
@@ -79,21 +83,6 @@ import { Recovery } from './Recovery';
 
 /** The masters that granted a lock in a round, and all that voted in it, whether or not they granted the lock. */
 export type Participants = readonly [granted: readonly Master[], responded: readonly Master[]];
-
-interface AdmissionOwner {
-  /**
-   * Whether this process only looks at the masters, as `redlock status` does. While a master is unreachable, it then never
-   * takes the others for a new installation. They may have lost their data, and a running service that knows this would
-   * find them admitted, and be granted a lock that is still held.
-   */
-  readonly isOnlyLooking?: boolean;
-  /** Warns the operator, once for each cause. */
-  warnOnce(message: string, cause: string): void;
-  /**
-   * If {@link Admission.hasMissedHeartbeats} is true, makes all masters go through admission again, and returns true.
-   */
-  detectStall(): boolean;
-}
 
 const OVERLAP_WARNING =
   'Other processes are using a different, overlapping set of masters. ' +
@@ -124,7 +113,7 @@ export class Admission {
     this.#store = new GuardStore(membership, masters, isDurable);
     this.#store.onServerReturned = (master) => this.#warnAboutReturn(master);
     const startupDeadlineMs = performance.now() + startupGraceMs;
-    this.#recovery = new Recovery(masters, this.#store, driftFactor, startupDeadlineMs, owner.isOnlyLooking === true);
+    this.#recovery = new Recovery(masters, this.#store, driftFactor, startupDeadlineMs, owner);
     this.#scheduleHeartbeats();
   }
 

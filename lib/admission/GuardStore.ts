@@ -6,7 +6,13 @@
  * again and decides afresh.
  */
 import type { Master } from '../master/Master';
-import { type CrashVector, type GuardState, type MembershipEntry, UNKNOWN_AGE } from '../protocol/guardRecord';
+import {
+  type CrashVector,
+  type Founder,
+  type GuardState,
+  type MembershipEntry,
+  UNKNOWN_AGE,
+} from '../protocol/guardRecord';
 import {
   admissionProof,
   type FencingFloor,
@@ -15,7 +21,7 @@ import {
   readGuardRecord,
   writeGuardRecord,
 } from '../protocol/guardScripts';
-import { canRecoverFencingToken } from './admissionRules';
+import { canRecoverFencingToken, isFounder } from './admissionRules';
 import { AgeTracker, receiptTimeMs } from './AgeTracker';
 import { mergeVectors } from './crashVector';
 import {
@@ -334,20 +340,21 @@ export class GuardStore {
   /**
    * Admits a master. From this write on, it accepts the admission proofs of all processes of the membership.
    *
-   * @param founders the master stores their ballots, so that it starts with the whole crash vector
-   * @param fencingFloor omitted for a founder that has not lost its fencing counter
+   * @param views the master stores the ballots of the founders among these, so that it starts with the whole crash vector
    * @returns false if the reading is out of date
    */
   async markAdmitted(
     reading: GuardReading,
     entryId: MembershipId,
-    founders: readonly Pick<MasterView, 'id' | 'ballot'>[],
-    fencingFloor?: FencingFloor,
+    fencingFloor: FencingFloor,
+    founders: readonly Founder[] = [],
+    views: readonly MasterView[] = [],
   ): Promise<boolean> {
     const entries = { ...this.#entriesToRestore(reading.master, entryId), ...reading.guardState.entries };
     const restored = { ...reading, guardState: { ...reading.guardState, entries } };
-    const change = { status: 'admitted', founders: founders.map(({ ballot }) => ballot) } as const;
-    const ballots = Object.fromEntries(founders.map(({ id, ballot }) => [id, ballot]));
+    const change = { status: 'admitted', founders } as const;
+    const founderViews = views.filter(({ ballot }) => isFounder(founders, ballot));
+    const ballots = Object.fromEntries(founderViews.map(({ id, ballot }) => [id, ballot]));
     const isWritten = await this.#updateEntry(restored, entryId, change, fencingFloor, ballots);
     // A process with an overlapping membership may be starting on the other masters at this very moment. Both of us
     // write first and read afterwards, so at least one sees the other before it counts a vote.

@@ -1,8 +1,9 @@
 /**
- * Copies the locks of admitted masters, the sources, to a recovering master, the target.
+ * Copies the locks of other masters, the sources, to a recovering master, the target.
  *
  * All processes notice a restart at about the same time. So that they do not all scan the sources, one of them takes
- * the copy claim in the target's guard record, and renews it with every page that it writes.
+ * the copy claim in the target's guard record, and renews it with every page that it writes. It keeps the claim even if
+ * another process would be faster, because each handover starts the copy again.
  *
  * The claim saves work, and keeps other processes from admitting the target halfway through a copy. Mutual exclusion does
  * not depend on it. Several processes can safely copy at once, because a copy only ever adds lock tokens
@@ -15,14 +16,12 @@
  *   token blocks the key there until it is deleted later or expires.
  */
 import { randomUUID } from 'node:crypto';
-import { slowestMedianRoundTripMs } from '../master/connection/RoundTrips';
 import { MasterError } from '../master/errors';
-import type { Master } from '../master/Master';
 import { escapeGlob } from '../master/Script';
 import { decodeClaim } from '../protocol/guardRecord';
 import { masterNowMs } from '../protocol/guardScripts';
 import { mergeLocks } from '../protocol/mergeLocks';
-import { readAllLocks, type StoredLock } from '../protocol/readLocks';
+import { type LockSource, readAllLocks, type StoredLock } from '../protocol/readLocks';
 import type { GuardReading } from './guardReading';
 import { hostTimestamp } from './hostClock';
 import type { MembershipId } from './membership';
@@ -32,13 +31,6 @@ const CLAIM_TIMEOUT_MS = 2_000;
 
 /** How often the claim is renewed while the pages contain no locks to write. */
 const CLAIM_RENEWAL_INTERVAL_MS = 300;
-
-/**
- * A copy takes many round trips, so a process that is much nearer to the masters takes the claim over. The owner's
- * round trip must exceed ours by this factor, plus a margin that keeps jitter on a fast network from causing takeovers.
- */
-const TAKEOVER_FACTOR = 2;
-const TAKEOVER_MARGIN_MS = 5;
 
 /**
  * Progress is reported only once a copy has taken this long. `open` stops waiting for a master that reports a recovery,
@@ -56,16 +48,21 @@ export interface CopyScope {
 export class LockCopier {
   readonly #processId = randomUUID();
 
-  /** @param masters all masters of the membership */
-  constructor(private readonly masters: readonly Master[]) {}
-
   /** Whether another process is copying to the target, and we should leave the work to it. */
   isClaimedByOther({ record, ageTracker }: GuardReading): boolean {
     const claim = decodeClaim(record.claim);
     if (claim === null || claim.processId === this.#processId) return false;
-    const isAbandoned = ageTracker.minAgeMs(record.claim) > CLAIM_TIMEOUT_MS;
-    const isMuchSlower = claim.stepMs > TAKEOVER_FACTOR * this.#stepMs + TAKEOVER_MARGIN_MS;
-    return !isAbandoned && !isMuchSlower;
+    return ageTracker.minAgeMs(record.claim) <= CLAIM_TIMEOUT_MS;
+  }
+
+  /**
+   * For how long other processes have been trying to copy to the target; 0 if none has, or if we have taken over. The
+   * caller must have found the claim abandoned.
+   */
+  triedByOthersForMs(target: GuardReading): number {
+    const { claim, time } = target.record;
+    if (decodeClaim(claim)?.processId === this.#processId) return 0;
+    return time.clockMs - (firstTriedAtMs(target) ?? time.clockMs);
   }
 
   /**
@@ -80,11 +77,12 @@ export class LockCopier {
   async copy(
     target: GuardReading,
     scope: CopyScope,
-    sources: readonly Master[],
+    sources: readonly LockSource[],
     onProgress?: (count: number) => void,
   ): Promise<boolean> {
+    const sinceMs = firstTriedAtMs(target) ?? masterNowMs(target.record);
     // Take the claim before reading anything. Of the processes that get here at the same time, only one succeeds.
-    if (!(await this.#writePage(target, scope, [], target.record.claim))) return false;
+    if (!(await this.#writePage(target, scope, [], sinceMs, target.record.claim))) return false;
 
     const startedMs = performance.now();
     let lastWriteMs = startedMs;
@@ -96,7 +94,13 @@ export class LockCopier {
       lastWriteMs = performance.now();
       count += locks.length;
       if (lastWriteMs - startedMs > PROGRESS_REPORT_DELAY_MS) onProgress?.(count);
-      return this.#writePage(target, scope, locks);
+      return this.#writePage(target, scope, locks, sinceMs);
+    }).catch(async (error: unknown) => {
+      // A user that may not read all keys goes on under the claim for its prefix. This claim stays behind, and must not
+      // make the processes with other prefixes give up on their copies.
+      const isDenied = error instanceof MasterError && error.kind === 'no-permission';
+      if (isDenied) await this.#writePage(target, scope, [], undefined);
+      throw error;
     });
   }
 
@@ -109,13 +113,15 @@ export class LockCopier {
     { master, runScript, record, guardState }: GuardReading,
     scope: CopyScope,
     locks: readonly StoredLock[],
+    firstTriedAtMs: number | undefined,
     replaceableClaim = '',
   ): Promise<boolean> {
     const claim = {
       processId: this.#processId,
-      stepMs: this.#stepMs,
+      stepMs: 0,
       renewedAt: hostTimestamp(),
       masterClockMs: masterNowMs(record),
+      firstTriedAtMs,
     };
     const target = { membershipId: scope.entryId, incarnation: guardState.incarnation };
     const result = await mergeLocks(runScript, target, claim, replaceableClaim, locks);
@@ -124,9 +130,10 @@ export class LockCopier {
     const message = `the key ${JSON.stringify(result.key)} holds data that is not a lock; rename or delete it`;
     throw new MasterError(master.address, 'foreign-key', message);
   }
+}
 
-  /** How long this process needs for one step of a copy, estimated by its round trip to the most distant master. */
-  get #stepMs(): number {
-    return Math.round(slowestMedianRoundTripMs(this.masters));
-  }
+/** A claim can survive a restart, but a copy to an earlier incarnation is no attempt at this one. */
+function firstTriedAtMs({ record, guardState }: GuardReading): number | undefined {
+  const triedAtMs = decodeClaim(record.claim)?.firstTriedAtMs;
+  return triedAtMs !== undefined && triedAtMs >= (guardState.startedAtMs ?? 0) ? triedAtMs : undefined;
 }

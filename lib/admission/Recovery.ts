@@ -5,21 +5,28 @@
  * does it: it admits the candidate, or notes its ballot on the peers and then copies locks to it, or reports why it
  * cannot vote and sleeps briefly. All progress is stored in the guard records, so any number of processes can work on
  * the same master, and any of them can crash halfway.
+ *
+ * A candidate that is new or has lost data always gets a copy. If a blocking set of admitted masters supplies it, the
+ * candidate need not wait (`#copyAndAdmit`). If it has waited out a quarantine, or a bootstrap has waived that, it still
+ * gets whatever its peers have (`#copyFromPeers`).
  */
 import { isKeySpecific, MasterError } from '../master/errors';
 import type { Master } from '../master/Master';
 import { isConnected, isStarting } from '../master/MasterState';
 import { ROUND_LIMIT_MS } from '../protocol/constants';
-import type { Ballot, GuardState } from '../protocol/guardRecord';
+import type { Founder, GuardState, Incarnation } from '../protocol/guardRecord';
+import { uncheckedSource } from '../protocol/readLocks';
 import {
   coversOverlapping,
   decideAdmission,
   type DeferredAdmission,
   hasKeptFencingCounter,
   hasReceivedCopy,
+  isFounder,
   looksUnused,
   mayBeNewOrLost,
 } from './admissionRules';
+import type { AdmissionOwner } from './AdmissionOwner';
 import type { GuardReading } from './guardReading';
 import type { GuardStore } from './GuardStore';
 import { LockCopier } from './LockCopier';
@@ -47,7 +54,9 @@ interface Survey {
 }
 
 export class Recovery {
-  readonly #copier: LockCopier;
+  readonly #copier = new LockCopier();
+  /** The incarnation of each founder for which this process has finished {@link #copyFromPeers}. */
+  readonly #copiedFounders = new Map<Master, Incarnation>();
   readonly #waits: RecoveryWaits;
   /**
    * How long the candidate's tenure must be before a copy covers the locks of other memberships, whose processes do not see
@@ -63,18 +72,14 @@ export class Recovery {
    */
   readonly #copyDelayMs: number;
 
-  /**
-   * @param startupDeadlineMs until this time on the monotonic clock, masters that are missing may just be starting
-   * @param isOnlyLooking see `AdmissionOwner.isOnlyLooking`
-   */
+  /** @param startupDeadlineMs until this time on the monotonic clock, masters that are missing may just be starting */
   constructor(
     private readonly masters: readonly Master[],
     private readonly store: GuardStore,
     driftFactor: number,
     startupDeadlineMs: number,
-    private readonly isOnlyLooking: boolean,
+    private readonly owner: Pick<AdmissionOwner, 'isOnlyLooking' | 'warnOnce'>,
   ) {
-    this.#copier = new LockCopier(masters);
     this.#waits = new RecoveryWaits(store, startupDeadlineMs);
     this.#copyDelayMs = ROUND_LIMIT_MS * (1 + 3 * Math.max(0.01, driftFactor)) + 4;
   }
@@ -118,12 +123,13 @@ export class Recovery {
 
   /**
    * Whether to give up on copying from a peer. Each process starts a copy from the beginning, so if the peer also holds a
-   * large cache and all processes are short-lived, no copy ever ends. We assume so once the quarantine has been over for as
-   * long as it lasted. Only locks whose TTL exceeds the guard, such as run markers, are then missing on the candidate.
+   * large cache and all processes are short-lived, no copy ever ends. We assume so if they have been trying for twice the
+   * length of a quarantine. The candidate's tenure would not do: a replacement master spends it waiting for the previous
+   * membership, before anybody has tried a copy.
    */
-  #isCopyOverdue({ quarantineMs }: RemainingWaits, { master, server }: GuardReading): boolean {
-    const keyCount = server.keyCounts.get(master.endpoint.db) ?? 0;
-    return quarantineMs <= -this.#quarantineLengthMs && keyCount > MAX_QUICK_SCAN_KEYS;
+  #isCopyOverdue(candidate: GuardReading, { master, server }: GuardReading): boolean {
+    const isLarge = (server.keyCounts.get(master.endpoint.db) ?? 0) > MAX_QUICK_SCAN_KEYS;
+    return isLarge && this.#copier.triedByOthersForMs(candidate) >= 2 * this.#quarantineLengthMs;
   }
 
   #isAnyPeerUnread(candidate: GuardReading): boolean {
@@ -195,7 +201,8 @@ export class Recovery {
     const { candidate, peers, wasSeenActive, arePeersUnchanged } = survey;
     const { store } = this;
     const { membership } = store;
-    const mustNotGuess = this.isOnlyLooking && !store.wasSeenActive;
+    const { incarnation } = candidate.guardState;
+    const mustNotGuess = this.owner.isOnlyLooking === true && !store.wasSeenActive;
     if (mustNotGuess && mayBeNewOrLost(membership, store.viewsOf([candidate, ...peers]))) {
       return this.#waits.forAllMasters(candidate, looksUnused(store.viewOf(candidate)));
     }
@@ -207,13 +214,17 @@ export class Recovery {
       arePeersUnchanged,
       // Format 1 does not notice that a server has been replaced for a while.
       isAdmittedInFormat1: candidate.record.isAdmittedInFormat1 && candidate.guardState.origin !== 'promotion',
+      hasCopiedFromPeers: this.#copiedFounders.get(candidate.master) === incarnation,
     });
 
     switch (plan.kind) {
       case 'admit':
-        return this.#admit(survey, plan.founders, plan.isFounder);
+        return this.#admit(survey, plan.founders);
+      case 'copy-from-peers':
+        if (await this.#copyFromPeers(survey)) this.#copiedFounders.set(candidate.master, incarnation);
+        return;
       case 'admit-for-prefix':
-        await store.markAdmitted(candidate, membership.prefixScopedId, [], store.fencingFloorFrom(peers));
+        await store.markAdmitted(candidate, membership.prefixScopedId, store.fencingFloorFrom(peers));
         return;
       case 'read-again':
         return;
@@ -223,14 +234,16 @@ export class Recovery {
   }
 
   /** Admits a founder, or a candidate whose copy is complete. */
-  async #admit({ candidate, peers }: Survey, founders: readonly Ballot[], isFounder: boolean): Promise<void> {
+  async #admit({ candidate, peers }: Survey, founders: readonly Founder[]): Promise<void> {
     const { store } = this;
     const { id, prefixScopedId } = store.membership;
-    const hasAllPrefixes = isFounder || hasReceivedCopy(store.viewOf(candidate), id);
-    const founderViews = store.viewsOf([candidate, ...peers]).filter(({ ballot }) => founders.includes(ballot));
-    const hasCounter = isFounder && hasKeptFencingCounter(store.viewOf(candidate));
-    const fencingFloor = hasCounter ? undefined : store.fencingFloorFrom(peers);
-    await store.markAdmitted(candidate, hasAllPrefixes ? id : prefixScopedId, founderViews, fencingFloor);
+    const view = store.viewOf(candidate);
+    const entryId = isFounder(founders, view.ballot) || hasReceivedCopy(view, id) ? id : prefixScopedId;
+    // Every master continues from the highest fencing token of its peers, because reading that costs nothing.
+    const { highest, isAboveClock } = store.fencingFloorFrom(peers);
+    const hasCounter = founders.includes(view.ballot) && hasKeptFencingCounter(view);
+    const fencingFloor = { highest, isAboveClock: isAboveClock && !hasCounter };
+    await store.markAdmitted(candidate, entryId, fencingFloor, founders, [view, ...store.viewsOf(peers)]);
   }
 
   async #recover(survey: Survey, reason: DeferredAdmission): Promise<void> {
@@ -253,7 +266,7 @@ export class Recovery {
       reachableCount: 1 + peers.length,
       membershipSize: store.membership.members.length,
       sources,
-      isCopyOverdue: sources?.some((source) => this.#isCopyOverdue(remaining, source)) ?? false,
+      isCopyOverdue: sources?.some((source) => this.#isCopyOverdue(candidate, source)) ?? false,
       isSourceStarting: this.#isSourceStarting(survey),
     });
 
@@ -322,7 +335,7 @@ export class Recovery {
     const { entryId } = store.copyScope;
     const coveringSources = remaining.copyDelayMs <= 0 ? store.viewsOf(sources) : [];
     return coversOverlapping(coveringSources, store.viewOf(current), store.overlapping)
-      ? store.markAdmitted(current, entryId, [], fencingFloor)
+      ? store.markAdmitted(current, entryId, fencingFloor)
       : store.markCopied(current, entryId, fencingFloor);
   }
 
@@ -333,26 +346,69 @@ export class Recovery {
     // If the candidate itself fails, its `Master` must reconnect. A key that holds other data is no reason for that:
     // the key may expire or be deleted.
     if (!isFromSource && error.kind !== 'foreign-key') throw error;
-    if (isFromSource && error.kind === 'no-permission' && isKeySpecific(error.message)) {
-      this.store.limitCopiesToPrefix();
-    }
+    if (isFromSource && deniesKey(error)) this.store.limitCopiesToPrefix();
     reportFailedCopy(candidate, error);
   }
 
-  /** Admits a candidate whose lost locks have all expired. */
-  async #endQuarantine({ candidate, peers, remaining }: Survey): Promise<void> {
+  /**
+   * Copies what the reachable peers have to a candidate that lacks no live lock, but may lack run markers. The peers need
+   * not be admitted: one that has restarted with its data may be the only one that has a marker. Mutual exclusion does
+   * not depend on this copy, so a peer that fails or is too large only causes a warning.
+   *
+   * @returns false if the copy was interrupted, and the next step must decide afresh
+   */
+  async #copyFromPeers({ candidate, peers }: Survey): Promise<boolean> {
     const { store } = this;
-    // Locks whose TTL exceeds the guard may still be held. Copy what the ready peers have, but do not depend on it.
-    const sources = peers.filter((peer) => peer.master.state.kind === 'ready' && !this.#isCopyOverdue(remaining, peer));
-    await Promise.allSettled(sources.map(({ master }) => this.#copier.copy(candidate, store.copyScope, [master])));
+    const { copyScope } = store;
+    const problems: string[] = [];
+    const copyFrom = async (peer: GuardReading): Promise<boolean> => {
+      if (this.#isCopyOverdue(candidate, peer)) {
+        problems.push(`${peer.master.label} has so many keys that no process has lived long enough to scan them`);
+        return true;
+      }
+      const sources = [uncheckedSource(peer.master, peer.runScript)];
+      try {
+        return await this.#copier.copy(candidate, copyScope, sources, (count) => reportCopy(candidate, count));
+      } catch (error) {
+        if (!(error instanceof MasterError)) throw error;
+        if (error.address === peer.master.address && deniesKey(error)) store.limitCopiesToPrefix();
+        problems.push(`${error.address}: ${error.message}`);
+        return true;
+      }
+    };
+    const results = await Promise.all(peers.map(copyFrom));
+    candidate.signal.throwIfAborted();
+    if (results.includes(false) || store.copyScope.entryId !== copyScope.entryId) return false;
+    if (problems.length > 0) this.#warnAboutRunMarkers(candidate.master, problems);
+    return true;
+  }
+
+  #warnAboutRunMarkers(master: Master, problems: readonly string[]): void {
+    this.owner.warnOnce(
+      `Redis master ${master.label} will vote without a complete copy of the other masters (${problems.join('; ')}). ` +
+        'It may lack run markers, so after one more failure or change of masters, a job could run twice in its period',
+      `incomplete copy ${master.label}`,
+    );
+  }
+
+  /** Admits a candidate whose lost locks have all expired. */
+  async #endQuarantine(survey: Survey): Promise<void> {
+    const { candidate, peers } = survey;
+    const { store } = this;
+    if (!(await this.#copyFromPeers(survey))) return;
 
     const current = await store.refresh(candidate);
     if (current.guardState.incarnation !== candidate.guardState.incarnation) return;
-    // Another process may have taken the claim instead of us, and its copy must not be cut short.
+    // If we had nothing to copy, another process may have taken the claim, and its copy must not be cut short.
     if (this.#copier.isClaimedByOther(current)) return;
     // Fencing tokens do not expire, and the candidate may have been the last master to know the highest one. So its
     // counter continues from ahead of its clock, for the reason given at `canRecoverFencingToken`.
     const fencingFloor = { ...store.fencingFloorFrom(peers), isAboveClock: true };
-    await store.markAdmitted(current, store.copyScope.entryId, [], fencingFloor);
+    await store.markAdmitted(current, store.copyScope.entryId, fencingFloor);
   }
+}
+
+/** Whether our ACL user may not read some key, as opposed to a command. */
+function deniesKey({ kind, message }: MasterError): boolean {
+  return kind === 'no-permission' && isKeySpecific(message);
 }

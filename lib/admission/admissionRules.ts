@@ -4,17 +4,20 @@
  * The invariant: a master votes for a membership only while it has every live lock that it granted to that membership.
  * Without it, client 1 locks A and B, B restarts empty, and client 2 gets the same lock from B and C.
  *
- * A master that is not admitted, the candidate, can get there in three ways:
+ * Run markers and the fencing counter never expire within a guard, so one rule applies to every master that is not
+ * admitted, the candidate: if it is new to the others or has lost data, it copies from the peers that it can reach before
+ * it votes. The three ways to be admitted differ only in what it must wait for:
  *
- * 1. Bootstrap: the membership is not active, because it is new or has expired, so there are no locks to miss. The
+ * 1. Copy: a blocking set of admitted masters notes the candidate's ballot. They have every live lock between them.
+ * 2. Quarantine: there are too few of those, so it waits out the restart guard, after which every lost lock has expired.
+ * 3. Bootstrap: the membership is not active, because it is new or has expired, so there is no lock to wait for. The
  *    masters that are admitted this way are its founders.
- * 2. Copy: a blocking set of admitted masters notes the candidate's ballot, and the candidate receives their locks.
- * 3. Quarantine: it waits out the restart guard, after which every lock that it lost has expired.
  *
  * This file decides what the guard records allow right now. `recoveryPlan.ts` adds the passage of time, and with it the
  * end of a quarantine. See docs/internals/protocol.md, "Admission".
  */
-import type { Ballot, MembershipEntry } from '../protocol/guardRecord';
+import type { Ballot, Founder, MembershipEntry } from '../protocol/guardRecord';
+import { isBehindPeers } from './history';
 import {
   blockingSetSize,
   countCommon,
@@ -28,8 +31,8 @@ import {
 } from './membership';
 
 export type AdmissionDecision =
-  /** Admit the candidate now, and store `founders` in its entry. */
-  { readonly kind: 'admit'; readonly founders: readonly Ballot[] } | { readonly kind: DeferredAdmission };
+  /** The candidate need not wait. Its entry will store `founders`, which may ask for a copy first ({@link afterCopy}). */
+  { readonly kind: 'admit'; readonly founders: readonly Founder[] } | { readonly kind: DeferredAdmission };
 
 /** What must happen before a candidate can be admitted. */
 export type DeferredAdmission =
@@ -39,6 +42,13 @@ export type DeferredAdmission =
   | 'await-membership-expiry'
   /** It has our locks, but may lack those of an overlapping membership. See {@link coversOverlapping}. */
   | 'await-other-copy';
+
+/** Names a founder that is behind its peers. It need not wait, but copies from them before it votes. */
+export const afterCopy = (ballot: Ballot): Founder => `${ballot} after copy`;
+
+export function isFounder(founders: readonly Founder[], ballot: Ballot): boolean {
+  return founders.includes(ballot) || founders.includes(afterCopy(ballot));
+}
 
 /**
  * Decides about a master that is not admitted. The order of the checks matters.
@@ -64,7 +74,7 @@ export function decideAdmission(
   // The first founder's entry names the others, and so vouches for them.
   const founders = findRecordedFounders(membership, views);
   if (!wasSeenActive) founders.push(...chooseFounders(membership, views, overlapping));
-  if (founders.includes(candidate.ballot)) return { kind: 'admit', founders };
+  if (isFounder(founders, candidate.ballot)) return { kind: 'admit', founders };
 
   // Being admitted for another membership is no substitute. The sources of that copy may have had none of our locks.
   const hasOwnLocks = [membership.id, membership.prefixScopedId].some((id) => hasReceivedCopy(candidate, id));
@@ -102,14 +112,14 @@ function mustAwaitMembershipExpiry(
  * The founders named in any guard record that still have the same ballot, and so have lost nothing since. Comparing
  * incarnations would not do: a founder that was superseded before its own admission has missed its replacement's locks.
  */
-function findRecordedFounders(membership: Membership, views: readonly MasterView[]): Ballot[] {
+function findRecordedFounders(membership: Membership, views: readonly MasterView[]): Founder[] {
   const recorded = new Set(views.flatMap((view) => view.guardState.entries[membership.id]?.founders ?? []));
-  return views.map((view) => view.ballot).filter((ballot) => recorded.has(ballot));
+  return views.flatMap(({ ballot }) => [ballot, afterCopy(ballot)]).filter((founder) => recorded.has(founder));
 }
 
 /**
- * Bootstraps a membership that is not active, whether it is new or has expired: returns the masters that can be
- * admitted without a copy, or none if bootstrapping is not safe.
+ * Bootstraps a membership that is not active, whether it is new or has expired: returns its founders, or none if
+ * bootstrapping is not safe.
  *
  * `views` must describe a single instant. Otherwise A could be read as empty, then grant a lock together with B, and B
  * could restart and be read as empty too. `planImmediateAdmission` discards the result unless two readings agree.
@@ -118,17 +128,31 @@ function chooseFounders(
   membership: Membership,
   views: readonly MasterView[],
   overlapping: readonly OverlappingMembership[],
-): readonly Ballot[] {
+): readonly Founder[] {
+  const eligible = findMastersWithAllLiveLocks(membership, views, overlapping);
+  const upToDate = eligible.filter((view) => !isBehindPeers(membership, view, views, overlapping));
+  // The remaining members will copy from the founders, and a copy needs a blocking set of sources.
+  const needed = blockingSetSize(membership.members.length);
+  if (upToDate.length >= needed) return upToDate.map((view) => view.ballot);
+  if (eligible.length < needed) return [];
+  return eligible.map((view) => (upToDate.includes(view) ? view.ballot : afterCopy(view.ballot)));
+}
+
+/** The masters that need no quarantine, because our membership is not active and they lack no live lock of another. */
+function findMastersWithAllLiveLocks(
+  membership: Membership,
+  views: readonly MasterView[],
+  overlapping: readonly OverlappingMembership[],
+): readonly MasterView[] {
   const size = membership.members.length;
   // Fewer than a majority cannot show that the membership is unused: the unreachable masters may be serving it.
   if (views.length < majority(size) || isActive(membership.id, views)) return [];
 
   const outsiders = views.filter((view) => !overlapping.some((other) => other.possibleMembers.has(view.id)));
 
-  // Idle masters have no entries, like new ones. But they still have the run markers, which outlive the heartbeats, and
-  // the fencing counter. Founders get no copy, so if these masters are enough, the others must copy from them.
+  // These masters were idle until their entries expired. If they are enough, we need not guess about the others.
   const served = outsiders.filter((view) => view.hasServed);
-  if (served.length >= blockingSetSize(size)) return served.map((view) => view.ballot);
+  if (served.length >= blockingSetSize(size)) return served;
 
   // One empty master may have lost its data. An empty majority outside of all overlapping memberships is taken to be a
   // new installation, which may also include masters that already serve an unrelated membership. This is a heuristic,
@@ -139,15 +163,11 @@ function chooseFounders(
   const isNewInstallation = outsiders.filter((view) => view.isPristine).length >= majority(size);
 
   const idleMasters = outsiders.length === size ? findIdleFounders(views) : [];
-  const founders = views.filter((view) => {
+  return views.filter((view) => {
     const isPartOfNewInstallation =
       isNewInstallation && outsiders.includes(view) && (view.isPristine || isAdmittedAnywhere(view));
     return isPartOfNewInstallation || idleMasters.includes(view) || hasAllGrantedLocks(membership, view, overlapping);
   });
-
-  // The remaining members will copy from the founders, and a copy needs a blocking set of sources.
-  if (founders.length < blockingSetSize(size)) return [];
-  return founders.map((view) => view.ballot);
 }
 
 /**
@@ -180,8 +200,8 @@ export function looksUnused(view: MasterView): boolean {
  */
 function findIdleFounders(views: readonly MasterView[]): readonly MasterView[] {
   const quorum = majority(views.length);
-  // A key that marks a daily job as done outlives the heartbeats, and founders get no copy of it. So if enough masters
-  // have old incarnations, only those become founders (`hasAllGrantedLocks`), and the restarted ones copy from them.
+  // If enough masters have old incarnations, we need not guess: those become founders (`hasAllGrantedLocks`), and the
+  // restarted ones copy from them.
   const canCopy = views.filter((view) => view.hasOutlivedGuard).length >= blockingSetSize(views.length);
   // Even a pending entry shows that a process has started a quarantine, for example after a flush of all masters. After an
   // idle restart, it only shows that a process has been waiting for the other masters to start.

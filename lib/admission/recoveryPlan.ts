@@ -4,12 +4,12 @@
  * `decideAdmission` says what the guard records allow. The plans add what only `Recovery` knows: how much time has
  * passed, and which peers can be reached and copied from. There are two plans, because writes lie between them:
  *
- * 1. {@link planImmediateAdmission} admits a candidate that needs no recovery, in a single write.
+ * 1. {@link planImmediateAdmission} admits a candidate that need not wait, after a copy if it is behind its peers.
  * 2. Otherwise `Recovery` writes a heartbeat and the note, and {@link planRecovery} chooses between copying and the
  *    various waits. The sources for a copy are chosen among the peers that have the note.
  */
-import type { Ballot } from '../protocol/guardRecord';
-import type { AdmissionDecision, DeferredAdmission } from './admissionRules';
+import type { Ballot, Founder } from '../protocol/guardRecord';
+import { type AdmissionDecision, afterCopy, type DeferredAdmission } from './admissionRules';
 import { majority } from './membership';
 
 export interface AdmissionFacts {
@@ -22,11 +22,15 @@ export interface AdmissionFacts {
   readonly arePeersUnchanged: boolean;
   /** Whether a process of format 1 has admitted the candidate for our masters and key prefix since its last restart. */
   readonly isAdmittedInFormat1: boolean;
+  /** Whether this process has already carried out `copy-from-peers` for the candidate's incarnation. */
+  readonly hasCopiedFromPeers: boolean;
 }
 
 export type AdmissionPlan =
   /** Admit the candidate. It is a founder itself, or has received a copy. */
-  | { readonly kind: 'admit'; readonly founders: readonly Ballot[]; readonly isFounder: boolean }
+  | { readonly kind: 'admit'; readonly founders: readonly Founder[] }
+  /** Copy from the peers that can be reached. That takes time, so the bootstrap is decided afresh afterwards. */
+  | { readonly kind: 'copy-from-peers' }
   /** Admit it for the locks under our key prefix, which are all that format 1 vouches for. */
   | { readonly kind: 'admit-for-prefix' }
   /** Start over with fresh readings. */
@@ -46,7 +50,8 @@ export function planImmediateAdmission(facts: AdmissionFacts): AdmissionPlan {
   const { founders } = decision;
   const mayBeBootstrap = !facts.wasSeenActive && founders.length > 0;
   if (mayBeBootstrap && !facts.arePeersUnchanged) return { kind: 'read-again' };
-  return { kind: 'admit', founders, isFounder: founders.includes(facts.ballot) };
+  if (founders.includes(afterCopy(facts.ballot)) && !facts.hasCopiedFromPeers) return { kind: 'copy-from-peers' };
+  return { kind: 'admit', founders };
 }
 
 /** The waits that start with the candidate's tenure (`minTenureMs`). A value of 0 or less means that the wait is over. */
@@ -67,7 +72,7 @@ export interface RecoveryFacts<Source> {
   readonly membershipSize: number;
   /** The peers to copy from; null if there are too few, or if a copy would not help. */
   readonly sources: readonly Source[] | null;
-  /** Whether the quarantine is long over, and one of the sources is too large to scan quickly. */
+  /** Whether other processes have long been trying to copy, and one of the sources is too large to scan quickly. */
   readonly isCopyOverdue: boolean;
   /** Whether a peer that has locks for the candidate was still in its own admission, and so could not be a source yet. */
   readonly isSourceStarting: boolean;
@@ -83,7 +88,7 @@ export type RecoveryPlan<Source> =
   /** A copy may be possible in a moment. */
   | { readonly kind: 'await-sources' }
   | { readonly kind: 'copy'; readonly sources: readonly Source[] }
-  /** Every lock that the candidate lost has expired, so admit it. */
+  /** Every lock that the candidate lost has expired, so copy from the peers that can be reached, and admit it. */
   | { readonly kind: 'end-quarantine' }
   /** Nothing but time, or a change on the masters, can help. */
   | { readonly kind: 'stay-quarantined' };
@@ -103,7 +108,7 @@ export function planRecovery<Source>(facts: RecoveryFacts<Source>): RecoveryPlan
 
   // A copy is preferable even after the quarantine, because it also restores locks whose TTL exceeds the guard.
   if (sources !== null) {
-    if (facts.isCopyOverdue) return { kind: 'end-quarantine' };
+    if (facts.isCopyOverdue && isQuarantineOver) return { kind: 'end-quarantine' };
     const isTooEarly = reason === 'await-other-copy' && remaining.copyDelayMs > 0;
     return isTooEarly ? { kind: 'await-copy-delay' } : { kind: 'copy', sources };
   }

@@ -6,10 +6,7 @@ import { useSlowRecoveries } from '../support/slowRecoveries';
 import { TcpSwitch } from '../support/TcpSwitch';
 import { PATIENT_MS, until } from '../support/until';
 import { Contender } from './fixtures/Contender';
-import { acquireWithout, attempt, openSettled, serverAt, statesOf, useServerProxies, useServers } from './setup';
-
-/** Longer than the delay before locks are copied to a recovering master. */
-const GUARD_MS = 3_000;
+import { acquireWithout, attempt, openSettled, serverAt, statesOf, useServers } from './setup';
 
 describe('A held lease', function () {
   this.timeout(300_000);
@@ -111,36 +108,4 @@ describe('Two masters that restart empty', function () {
       }
     });
   }
-});
-
-describe('A master that restarts empty', function () {
-  this.timeout(300_000);
-
-  const locks = useLocks();
-  const servers = useServers(3);
-  const proxies = useServerProxies(servers);
-
-  it('votes after the guard at the latest, however slowly a distant process copies locks to it', async () => {
-    const options = { ...GENEROUS_TIMEOUTS, restart_guard: GUARD_MS };
-    const far = await Contender.start();
-    try {
-      await far.open(1, { connections: addressesOf(proxies), options });
-      const sources = servers.slice(1);
-      for (const server of sources) {
-        await server.command('EVAL', "for i = 1, 200000 do redis.call('set', 'data ' .. i, '') end", 0);
-      }
-      // With this latency, scanning all of these keys takes minutes.
-      for (const proxy of proxies.slice(1)) proxy.delay(250);
-      for (const proxy of proxies) proxy.passNew();
-      await serverAt(servers, 0).restartEmpty();
-      const hasStartedCopying = async (): Promise<boolean> =>
-        String(await sources[0]?.command('INFO', 'commandstats')).includes('cmdstat_scan');
-      await until(hasStartedCopying, 'the distant process has started copying locks', PATIENT_MS);
-      const near = await locks.open({ connections: addressesOf(proxies), options });
-
-      await until(() => statesOf(near)[0] === 'ready', 'the master votes again');
-    } finally {
-      await far.end();
-    }
-  });
 });

@@ -1,11 +1,13 @@
 import { expect } from 'chai';
+import { restore, stub } from 'sinon';
 import { oncePer, type RedisLock } from '../../lib';
+import { LockCopier } from '../../lib/admission/LockCopier';
 import { createMembership } from '../../lib/admission/membership';
 import { GUARD_KEY } from '../../lib/protocol/constants';
-import { encodeClaim } from '../../lib/protocol/guardRecord';
+import { type CopyClaim, encodeClaim } from '../../lib/protocol/guardRecord';
 import { membershipField } from '../../lib/protocol/guardScripts';
-import { admissionOf, guardStateOf, membershipIdsOf } from '../support/guardRecords';
-import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
+import { admissionOf, ageIncarnation, guardStateOf, membershipIdsOf } from '../support/guardRecords';
+import { addressesOf, collectWarnings, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
 import type { RedisServer } from '../support/RedisServer';
 import { until } from '../support/until';
 import {
@@ -13,6 +15,7 @@ import {
   isReady,
   letTimePass,
   openSettled,
+  pickFrom,
   serverAt,
   settled,
   statesOf,
@@ -24,10 +27,17 @@ const HOUR_MS = 3_600_000;
 const MARKER = 'app:daily redlock:once';
 const OPTIONS = { ...GENEROUS_TIMEOUTS, key_prefix: 'app:' };
 
-/** Stores the copy claim of another process. It has no time on the master's clock, so it looks fresh when first read. */
-function leaveClaim(server: RedisServer, entryId: string): Promise<unknown> {
-  const claim = { processId: crypto.randomUUID(), stepMs: 0, renewedAt: { hostId: '', uptimeMs: 1, wallMs: 1 } };
-  return server.command('HSET', GUARD_KEY, `claim${membershipField(entryId)}`, encodeClaim(claim));
+/**
+ * Stores the copy claim of another, very distant process. By default it has no time on the master's clock, so it looks fresh
+ * when first read.
+ */
+function leaveClaim(server: RedisServer, entryId: string, times: Partial<CopyClaim> = {}): Promise<unknown> {
+  const claim = { processId: crypto.randomUUID(), stepMs: LONG, renewedAt: { hostId: '', uptimeMs: 1, wallMs: 1 } };
+  return server.command('HSET', GUARD_KEY, `claim${membershipField(entryId)}`, encodeClaim({ ...claim, ...times }));
+}
+
+async function countScans(server: RedisServer): Promise<number> {
+  return Number(/cmdstat_scan:calls=(\d+)/.exec(String(await server.command('INFO', 'commandstats')))?.[1] ?? 0);
 }
 
 describe('Masters that only short jobs use', function () {
@@ -71,6 +81,50 @@ describe('Masters that only short jobs use', function () {
     });
   }
 
+  describe('that also hold a cache', () => {
+    const servers = useServers(3);
+
+    it('are not scanned when they are new, nor after they were idle', async () => {
+      for (const server of servers) await fill(server, 1_000);
+      await leaveMarker(servers);
+      await openReady(servers);
+
+      expect(await Promise.all(servers.map(countScans))).to.deep.equal([0, 0, 0]);
+    });
+  });
+
+  describe('and that change between two jobs', () => {
+    const pick = pickFrom(useServers(4));
+
+    it('copy the run marker and the fencing counter to a replacement', async () => {
+      await leaveMarker(pick(0, 1, 2));
+      const highest = String((Date.now() + HOUR_MS) * 1000);
+      for (const server of pick(0, 1, 2)) await server.command('HSET', GUARD_KEY, 'highest', highest);
+      await openReady(pick(0, 1, 3));
+
+      expect(await existsOnAll(pick(3), MARKER)).to.equal(true);
+      expect(await pick(3)[0]?.command('HGET', GUARD_KEY, 'highest')).to.equal(highest);
+    });
+
+    it('copy it from the only peer that can be reached, and grant locks without a quarantine', async () => {
+      await leaveMarker(pick(0, 1, 2));
+      await pick(0)[0]?.kill();
+      const lock = await locks.open({ connections: addressesOf(pick(0, 1, 3)), options: OPTIONS });
+      await until(() => statesOf(lock).slice(1).join() === 'ready,ready', 'a quorum votes', LONG / 2);
+
+      expect(await existsOnAll(pick(3), MARKER)).to.equal(true);
+    });
+
+    it('copy it from a single master to the second one', async () => {
+      const single = await openReady(pick(0));
+      await oncePer(single.mutex('daily'), 12 * HOUR_MS, () => {});
+      await single.close(null);
+      await openReady(pick(0, 1));
+
+      expect(await existsOnAll(pick(1), MARKER)).to.equal(true);
+    });
+  });
+
   describe('whose jobs end as soon as they have a quorum', () => {
     const servers = useServers(3);
     const proxies = useServerProxies(servers);
@@ -103,6 +157,17 @@ describe('Masters that only short jobs use', function () {
         expect(await existsOnAll(servers, MARKER)).to.equal(true);
         await letTimePass(servers, HOUR_MS);
       }
+    });
+
+    it('copy the run marker from the only peer that can be reached', async () => {
+      await leaveMarker(servers, config);
+      await serverAt(servers, 0).kill();
+      await fill(serverAt(servers, 1), 1);
+      await serverAt(servers, 2).restartEmpty();
+      const lock = await locks.open({ connections: addressesOf(servers), options: OPTIONS, ...config });
+      await until(() => statesOf(lock)[2] === 'ready', 'the restarted master votes', LONG / 2);
+
+      expect(await existsOnAll(servers.slice(2), MARKER)).to.equal(true);
     });
 
     it('restore a master whose copy claim for the prefix was left by a process that has exited', async () => {
@@ -141,6 +206,7 @@ describe('Masters that only short jobs use', function () {
   describe('if a job has exited before its copy to a restarted master was complete', () => {
     const servers = useServers(3);
     const restarted = (): RedisServer => serverAt(servers, 2);
+    afterEach(restore);
 
     /** A key of another type on the restarted master makes the copy fail for as long as that job runs. */
     const abandonCopy = async (elapsedMs: number): Promise<void> => {
@@ -156,33 +222,65 @@ describe('Masters that only short jobs use', function () {
       await restarted().command('HDEL', GUARD_KEY, `claim${membershipField(membershipId)}`);
       await letTimePass(servers, elapsedMs);
     };
-    const countScans = async (server: RedisServer): Promise<number> =>
-      Number(/cmdstat_scan:calls=(\d+)/.exec(String(await server.command('INFO', 'commandstats')))?.[1] ?? 0);
+    /** Leaves the abandoned claim of a copy that was first tried this long ago. */
+    const leaveAttempt = async (agoMs: number): Promise<void> => {
+      await abandonCopy(HOUR_MS);
+      const [membershipId = ''] = await membershipIdsOf(restarted());
+      const times = { masterClockMs: Date.now() - LONG, firstTriedAtMs: Date.now() - agoMs };
+      await leaveClaim(restarted(), membershipId, times);
+    };
 
     it('copy again long after the quarantine, if the sources are small', async () => {
-      await abandonCopy(HOUR_MS);
+      await leaveAttempt(HOUR_MS / 2);
       for (const server of servers) await fill(server, 1_000);
       await openReady(servers);
 
       expect(await existsOnAll(servers, MARKER)).to.equal(true);
     });
 
-    it('copy from large sources shortly after the quarantine', async () => {
-      await abandonCopy(1.2 * LONG);
+    it('copy from large sources if the first attempt is recent, however long the master has waited', async () => {
+      await leaveAttempt(0);
       await fill(serverAt(servers, 0), 30_000);
       await openReady(servers);
 
       expect(await existsOnAll(servers, MARKER)).to.equal(true);
     });
 
-    it('admit it without scanning a large source long after the quarantine', async () => {
-      await abandonCopy(HOUR_MS);
+    it('copy from large sources if the only attempt was for an earlier incarnation', async () => {
+      await leaveAttempt(2 * HOUR_MS);
+      await fill(serverAt(servers, 0), 30_000);
+      await openReady(servers);
+
+      expect(await existsOnAll(servers, MARKER)).to.equal(true);
+    });
+
+    it('admit it without scanning a large source long after the first attempt, and warn about run markers', async () => {
+      await leaveAttempt(HOUR_MS / 2);
       const large = serverAt(servers, 0);
       await fill(large, 30_000);
       const scans = await countScans(large);
-      await openReady(servers);
+      const warnings: string[] = [];
+      const lock = await locks.open({ connections: addressesOf(servers), options: OPTIONS }, collectWarnings(warnings));
+      await until(() => isReady(lock), 'all masters are ready');
 
       expect(await countScans(large)).to.equal(scans);
+      expect(warnings.filter((warning) => warning.includes('run markers'))).to.have.length(1);
+    });
+
+    it('do not admit it without a copy after losing the race for the claim to a distant process', async () => {
+      await abandonCopy(HOUR_MS);
+      const [membershipId = ''] = await membershipIdsOf(restarted());
+      // With one source too few, the copy is the one at the end of a quarantine.
+      await serverAt(servers, 1).kill();
+      const copy = stub(LockCopier.prototype, 'copy').callThrough();
+      copy.onFirstCall().callsFake(async function (this: LockCopier, ...args) {
+        await leaveClaim(restarted(), membershipId);
+        return copy.wrappedMethod.apply(this, args);
+      });
+      await locks.open({ connections: addressesOf(servers), options: OPTIONS });
+      await until(async () => (await admissionOf(restarted())) === 'admitted', 'the master is admitted');
+
+      expect(await restarted().command('EXISTS', MARKER)).to.equal(1);
     });
 
     it('do not admit it after the quarantine while another process is copying', async () => {
@@ -208,6 +306,13 @@ describe('Masters that only short jobs use', function () {
       await Promise.all(servers.map((server) => server.kill()));
     };
 
+    const openWithoutFirst = async (): Promise<RedisLock> => {
+      const lock = await locks.open({ connections: addressesOf(servers), options: OPTIONS });
+      const isSettled = (state: string): boolean => state === 'ready' || state === 'quarantined';
+      await until(() => statesOf(lock).slice(1).every(isSettled), 'the other masters are ready or quarantined');
+      return lock;
+    };
+
     it('grant locks at once after a long stop', async () => {
       await useAndStop(HOUR_MS);
       await Promise.all(servers.map((server) => server.start()));
@@ -230,6 +335,21 @@ describe('Masters that only short jobs use', function () {
       await until(() => isReady(lock), 'all masters are ready', LONG / 2);
 
       expect(await attempt(lock, 'job')).to.equal(true);
+    });
+
+    it('restore a run marker at the end of a quarantine from a master that is still quarantined', async () => {
+      await leaveMarker(servers);
+      await (await openReady(servers)).close(null);
+      await serverAt(servers, 0).kill();
+      await serverAt(servers, 2).restartEmpty();
+      await serverAt(servers, 1).restart();
+      await (await openWithoutFirst()).close(null);
+      await ageIncarnation(serverAt(servers, 2), HOUR_MS);
+      const lock = await openWithoutFirst();
+      await until(() => statesOf(lock)[2] === 'ready', 'the quarantine of the empty master is over', LONG / 2);
+
+      expect(statesOf(lock).slice(1)).to.deep.equal(['quarantined', 'ready']);
+      expect(await existsOnAll(servers.slice(2), MARKER)).to.equal(true);
     });
 
     it('are quarantined after a quick restart', async () => {

@@ -29,6 +29,15 @@ export function falsifyViews(facts: Partial<MasterView>): () => void {
   });
 }
 
+/** Hides from the admission rules which memberships a master has served, so that an idle one looks new. */
+export function hideHistory(): () => void {
+  const viewOf = methodOf(GuardStore.prototype, 'viewOf');
+  return replace(GuardStore.prototype, 'viewOf', function (this: GuardStore, reading) {
+    const view = viewOf.call(this, reading);
+    return { ...view, hasServed: false, guardState: { ...view.guardState, vectors: undefined } };
+  });
+}
+
 export function acquire(client: number, request: Partial<LeaseRequest> = {}): Step {
   const defaults = { keys: ['a'], ttlMs: 30_000, timeoutMs: 0, isRenewed: false, isFenced: false, heldMs: null };
   return { afterMs: 0, kind: 'acquire', client, ...defaults, ...request };

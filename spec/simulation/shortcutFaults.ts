@@ -4,7 +4,7 @@
  */
 import { GuardStore } from '../../lib/admission/GuardStore';
 import type { DeliberateFault } from './deliberateFaults';
-import { acquire, falsifyViews, later, replace } from './faultTools';
+import { acquire, falsifyViews, hideHistory, later, replace } from './faultTools';
 import { GUARD_MS, type Step } from './schedule/Schedule';
 
 const MASTERS = [0, 1, 2];
@@ -59,7 +59,7 @@ export const SHORTCUT_FAULTS: readonly DeliberateFault[] = [
         later(1000, DAILY_JOB),
       ]),
     ],
-    inject: () => falsifyViews({ hasServed: false }),
+    inject: hideHistory,
   },
   {
     name: 'masters with append-only files are quarantined after a long stop',

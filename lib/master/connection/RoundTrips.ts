@@ -44,8 +44,3 @@ export class RoundTrips {
     return sorted[Math.ceil(fraction * sorted.length) - 1] ?? null;
   }
 }
-
-/** Estimates how long it usually takes until all of these masters have replied. */
-export function slowestMedianRoundTripMs(masters: readonly { readonly roundTrips: RoundTrips }[]): number {
-  return Math.max(0, ...masters.map(({ roundTrips }) => roundTrips.quantile(0.5) ?? 0));
-}

@@ -1,12 +1,15 @@
 import { expect } from 'chai';
 import {
   type AdmissionDecision,
+  afterCopy,
   canRecoverFencingToken,
   coversOverlapping,
   decideAdmission,
   mayBeNewOrLost,
 } from '../../../lib/admission/admissionRules';
+import { ballotFor } from '../../../lib/admission/crashVector';
 import { findOverlapping, type MasterView } from '../../../lib/admission/membership';
+import type { GuardState } from '../../../lib/protocol/guardRecord';
 import { buildEntry, buildView, LEGACY, OTHER, OWN, ownMembership, type ViewOptions } from './guardStates';
 
 const ABC = ownMembership('ABC');
@@ -31,6 +34,13 @@ const idle = (id: string, options: ViewOptions = {}): MasterView =>
 const served = (id: string): MasterView => ({ ...pristine(id), hasServed: true });
 const restartedIdle = (id: string): MasterView =>
   idle(id, { hasRunForGuard: false, hasRestartedIdle: true, memberships: { [OWN]: 'ABC' }, status: 'pending' });
+
+/** An idle master whose crash vector shows that it has served these members, or is still waiting to. */
+function veteran(id: string, members: string, guardState: Partial<GuardState> = {}): MasterView {
+  const vector = Object.fromEntries([...members].map((member) => [member, ballotFor(undefined, member, 0)]));
+  const history = { origin: 'pristine', vectors: { [members]: vector }, ...guardState } as const;
+  return buildView(id, { guardState: history, isPristine: true, hasOutlivedGuard: true });
+}
 
 const admitWith = (...founders: readonly string[]): AdmissionDecision => ({ kind: 'admit', founders });
 const COPY_LOCKS: AdmissionDecision = { kind: 'copy-locks' };
@@ -120,6 +130,46 @@ describe('decideAdmission', () => {
     [
       'bootstraps after an idle restart, although a process has been waiting for the last master',
       [restartedIdle('A'), restartedIdle('B'), idle('C', { hasRunForGuard: false })],
+      admitWith('A', 'B'),
+    ],
+    [
+      'requires a copy for a master that has replaced another while the service was idle',
+      [pristine('C'), veteran('A', 'ABD'), veteran('B', 'ABD')],
+      COPY_LOCKS,
+    ],
+    [
+      'bootstraps with the masters that remain after such a replacement',
+      [veteran('A', 'ABD'), veteran('B', 'ABD'), pristine('C')],
+      admitWith('A', 'B'),
+    ],
+    [
+      'requires a copy for an old incarnation that has only ever waited for its admission',
+      [veteran('C', 'ABCD', { joinedAtMs: { ABCD: 1 } }), veteran('A', 'ABCD'), veteran('B', 'ABCD')],
+      COPY_LOCKS,
+    ],
+    [
+      'lets a new master be a founder after a copy if too few others are up to date',
+      [pristine('C'), veteran('A', 'ABD')],
+      admitWith(afterCopy('C'), 'A'),
+    ],
+    [
+      'still asks for that copy once the other founder is admitted',
+      [pristine('C'), admitted('A', { founders: [afterCopy('C'), 'A'] })],
+      admitWith(afterCopy('C'), 'A'),
+    ],
+    [
+      'asks for no copy from a master that has served only an unrelated membership',
+      [pristine('A'), pristine('B'), veteran('C', 'CXY')],
+      admitWith('A', 'B', 'C'),
+    ],
+    [
+      'requires a copy for an empty master if its peers have restarted with their data',
+      [{ ...idle('C'), guardState: pristine('C').guardState }, idle('A'), idle('B')],
+      COPY_LOCKS,
+    ],
+    [
+      'does not name a returning master as a founder while the membership that replaced it is in use',
+      [admittedFor('ABD', 'A'), admittedFor('ABD', 'B'), { ...served('C'), hasOutlivedGuard: true }],
       admitWith('A', 'B'),
     ],
     ['requires a copy for an empty master without reachable peers', [pristine('A')], COPY_LOCKS],

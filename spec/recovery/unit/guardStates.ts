@@ -91,6 +91,7 @@ export function buildView(id: string, options: ViewOptions = {}): MasterView {
     wasRecentlyReset: false,
     mayBePromoted: false,
     isPristine: false,
+    mayHaveKeys: false,
     activeForMs: new Map(),
     heartbeatAgeMs: new Map(Object.keys(memberships).map((membershipId) => [membershipId, 0])),
     ...overrides,

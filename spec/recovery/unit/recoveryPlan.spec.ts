@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { afterCopy } from '../../../lib/admission/admissionRules';
 import {
   type AdmissionFacts,
   type AdmissionPlan,
@@ -15,8 +16,10 @@ describe('planImmediateAdmission', () => {
     wasSeenActive: false,
     arePeersUnchanged: true,
     isAdmittedInFormat1: false,
+    hasCopiedFromPeers: false,
   };
-  const ADMIT_FOUNDER: AdmissionPlan = { kind: 'admit', founders: ['A', 'B'], isFounder: true };
+  const ADMIT_FOUNDER: AdmissionPlan = { kind: 'admit', founders: ['A', 'B'] };
+  const BEHIND = { kind: 'admit', founders: [afterCopy('A'), 'B'] } as const;
 
   const CASES: readonly (readonly [title: string, facts: Partial<AdmissionFacts>, plan: AdmissionPlan])[] = [
     ['admits a founder if two readings of the peers agree', {}, ADMIT_FOUNDER],
@@ -26,7 +29,9 @@ describe('planImmediateAdmission', () => {
       { wasSeenActive: true, arePeersUnchanged: false },
       ADMIT_FOUNDER,
     ],
-    ['tells a master that got copies from a founder', { ballot: 'C' }, { ...ADMIT_FOUNDER, isFounder: false }],
+    ['makes a founder that is behind copy first', { decision: BEHIND }, { kind: 'copy-from-peers' }],
+    ['admits that founder after the copy', { decision: BEHIND, hasCopiedFromPeers: true }, BEHIND],
+    ['does not make the other founders wait for that copy', { decision: BEHIND, ballot: 'B' }, BEHIND],
     ['prefers a full admission to that of format 1', { isAdmittedInFormat1: true }, ADMIT_FOUNDER],
     [
       'accepts an admission of format 1 for our key prefix only',
@@ -69,6 +74,7 @@ describe('planRecovery', () => {
     ],
     ['copies those once the delay is over', { reason: 'await-other-copy' }, 'copy'],
     ['prefers a copy even after the quarantine', QUARANTINE_OVER, 'copy'],
+    ['does not give up on a copy during the quarantine', { isCopyOverdue: true }, 'copy'],
     ['gives up on a copy that is overdue', { ...QUARANTINE_OVER, isCopyOverdue: true }, 'end-quarantine'],
     [
       'waits for a source that is about to be ready before it ends a quarantine',
