@@ -50,6 +50,7 @@ export class SimulatedSystem {
       server.mayRecover = parseMasterNumber(name) >= FIRST_EXTRA;
       server.hasReplica = schedule.lacksReplicas !== true;
       server.hasAppendOnlyFile = schedule.hasAppendOnlyFiles === true;
+      server.cacheKeys = schedule.cacheKeys ?? 0;
       return server;
     });
     this.mainMembership = Array.from({ length: schedule.masters }, (_, number) => number);

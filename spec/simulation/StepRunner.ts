@@ -4,6 +4,7 @@ import { DataLosses } from './DataLosses';
 import type { SimulatedProcess } from './environment/SimulatedProcess';
 import { IdlePeriods } from './IdlePeriods';
 import { MasterChanges } from './MasterChanges';
+import { Operator } from './Operator';
 import { canAdopt, masterNumber } from './schedule/Application';
 import type {
   ClientAction,
@@ -25,6 +26,7 @@ export class StepRunner {
   readonly #losses: DataLosses;
   readonly #changes: MasterChanges;
   readonly #idlePeriods: IdlePeriods;
+  readonly #operator: Operator;
 
   /** @param masters the number of masters in the schedule */
   constructor(
@@ -32,6 +34,7 @@ export class StepRunner {
     private readonly masters: number,
   ) {
     this.#losses = new DataLosses(system);
+    this.#operator = new Operator(system);
     this.#changes = new MasterChanges(system, this.#losses, masters);
     this.#idlePeriods = new IdlePeriods(system, this.#losses);
   }
@@ -86,6 +89,10 @@ export class StepRunner {
       case 'move-name':
       case 'move-all-names':
         return this.#changes.run(step);
+      case 'rollout':
+      case 'rolling-restart':
+      case 'workload':
+        return this.#operator.run(step);
       case 'fail-over':
       case 'lag':
       case 'isolate':

@@ -16,6 +16,7 @@ import type { ClusterSettings } from './cluster/Cluster';
 import { ClusterNode } from './cluster/ClusterNode';
 import { acquire, later, methodOf, replace } from './faultTools';
 import { patchLua } from './patchLua';
+import { PROCEDURE_FAULTS } from './procedureFaults';
 import { RECIPE_FAULTS } from './recipeFaults';
 import { PLAIN, type Application } from './schedule/Application';
 import type { Schedule, Step } from './schedule/Schedule';
@@ -40,7 +41,7 @@ export interface DeliberateFault {
   /** The application of each client, if they differ. */
   readonly applications?: readonly Application[];
   /** Further settings of the schedule. */
-  readonly settings?: Pick<Schedule, 'outageTimeoutMs' | 'hasAppendOnlyFiles' | 'sparesUsedAgoMs'>;
+  readonly settings?: Pick<Schedule, 'outageTimeoutMs' | 'hasAppendOnlyFiles' | 'sparesUsedAgoMs' | 'cacheKeys'>;
   /** `options.restart_guard` */
   readonly restartGuardMs?: number;
   /** The rate of the masters' clocks; 1 is exact. */
@@ -317,7 +318,7 @@ export const DELIBERATE_FAULTS: readonly DeliberateFault[] = [
       return replace(Recovery.prototype, 'step', async function (this: Recovery, candidate) {
         if (candidate.guardState.origin !== 'promotion') return step.call(this, candidate);
         const store = this['store'];
-        await store.markAdmitted(candidate, store.membership.id, [], store.fencingFloorFrom([]));
+        await store.markAdmitted(candidate, store.membership.id, store.fencingFloorFrom([]));
       });
     },
   },
@@ -346,5 +347,6 @@ export const DELIBERATE_FAULTS: readonly DeliberateFault[] = [
   },
   ...VECTOR_FAULTS,
   ...SHORTCUT_FAULTS,
+  ...PROCEDURE_FAULTS,
   ...RECIPE_FAULTS,
 ];

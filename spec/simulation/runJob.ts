@@ -28,7 +28,8 @@ export async function runDailyJob(client: Client, recipes: RecipeCalls, workMs: 
   await exit(client);
 }
 
-async function exit(client: Client): Promise<void> {
+/** Closes the client's lock, and ends its process. */
+export async function exit(client: Client): Promise<void> {
   client.close();
   await client.lastCall;
   client.process.kill();

@@ -1,4 +1,5 @@
 import type { Application } from './Application';
+import type { OperatorStep } from './procedures';
 import type { WriteError } from '../server/rejections';
 import type { RestartData } from '../server/SimulatedServer';
 import type { ClusterSettings } from '../cluster/Cluster';
@@ -17,6 +18,8 @@ export interface Schedule {
   readonly lacksReplicas?: boolean;
   /** Whether the masters write append-only files, so that a restart can lose only their last writes, or everything. */
   readonly hasAppendOnlyFiles?: boolean;
+  /** How many keys of other software each server holds. They only show in INFO, and make a scan take more pages. */
+  readonly cacheKeys?: number;
   /** Present if each master has a spare server, which a process used this long before the clients start. */
   readonly sparesUsedAgoMs?: number;
   /** The mean latency between a client and a master. */
@@ -43,6 +46,7 @@ export type Step = { readonly afterMs: number } & (
   | LinkFault
   | MasterFault
   | MasterChange
+  | OperatorStep
   | ClusterChange
   | ForeignCommand
 );

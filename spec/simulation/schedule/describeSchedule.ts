@@ -7,9 +7,10 @@ export function describeSchedule(schedule: Schedule): string {
   const limit = outageTimeoutMs === null ? '' : `, outage_timeout ${outageTimeoutMs} ms`;
   const replicas = schedule.lacksReplicas === true ? ' without replicas' : '';
   const files = schedule.hasAppendOnlyFiles === true ? ', append-only files' : '';
+  const cache = (schedule.cacheKeys ?? 0) === 0 ? '' : `, ${schedule.cacheKeys} other keys`;
   const spares = schedule.sparesUsedAgoMs === undefined ? '' : `, spares used ${schedule.sparesUsedAgoMs} ms ago`;
   const cluster = schedule.cluster === undefined ? '' : ` in the cluster ${JSON.stringify(schedule.cluster)}`;
-  const head = `${masters} masters${cluster}${replicas}${files}${spares}, ${clients} clients, latency about ${latencyMs} ms${limit}, random seed ${seed}`;
+  const head = `${masters} masters${cluster}${replicas}${files}${cache}${spares}, ${clients} clients, latency about ${latencyMs} ms${limit}, random seed ${seed}`;
   const services = applications.map(
     (application, number) => `  application ${number}: ${describeApplication(application)}`,
   );

@@ -35,6 +35,8 @@ export class SimulatedServer {
   hasReplica = true;
   /** Whether the server reports an append-only file. */
   hasAppendOnlyFile = false;
+  /** See `Schedule.cacheKeys`. */
+  cacheKeys = 0;
   /** The name of the old master, once it has become this server's replica. */
   follower: string | null = null;
   /** The data for a restart from a snapshot. */
@@ -53,6 +55,7 @@ export class SimulatedServer {
   readonly #scripts = new Map<string, string>();
   readonly #context: CommandContext = {
     keyspace: this.keyspace,
+    cacheKeys: () => this.cacheKeys,
     nowMs: () => this.clockMs(),
     publish: (channel, message) => {
       this.node?.publish(channel, message);

@@ -20,6 +20,8 @@ type Run = (server: CommandContext, args: readonly string[]) => Reply;
 /** The part of a server that its commands use. */
 export interface CommandContext {
   readonly keyspace: Keyspace;
+  /** The number of further keys that a scan has to pass, but does not return. */
+  readonly cacheKeys: () => number;
   /** Reads the server's clock. Expiries are in whole ms. */
   readonly nowMs: () => number;
   /** Returns the number of subscribers. */
@@ -80,10 +82,13 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     return changed.length;
   }),
   // All keys are returned in a single page.
-  scan: read([5, 5], ({ keyspace }, [cursor, match, pattern = '', count]) => {
-    const isSimulated = cursor === '0' && match === 'MATCH' && pattern.endsWith('*') && count === 'COUNT';
+  scan: read([5, 5], ({ keyspace, cacheKeys }, [cursor, match, pattern = '', count, pageSize]) => {
+    const isSimulated =
+      (cursor === '0' || cacheKeys() > 0) && match === 'MATCH' && pattern.endsWith('*') && count === 'COUNT';
     const prefix = pattern.slice(0, -1);
     if (!isSimulated || /[\\*?[\]]/.test(prefix)) throw new UnsupportedError('scan, except for a prefix');
+    const nextCursor = Number(cursor) + Number(pageSize);
+    if (nextCursor < cacheKeys()) return [String(nextCursor), []];
     return ['0', keyspace.keys().filter((key) => key.startsWith(prefix))];
   }),
   pttl: read([1, 1], ({ keyspace, nowMs }, [key = '']) => {

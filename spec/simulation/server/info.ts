@@ -5,10 +5,11 @@ import type { SimulatedServer } from './SimulatedServer';
 
 /** The reply to INFO, with the fields that the library may read. */
 export function infoOf(
-  { name, runId, history, follower, hasReplica, hasAppendOnlyFile, node }: SimulatedServer,
+  { name, runId, history, follower, hasReplica, hasAppendOnlyFile, node, keyspace, cacheKeys }: SimulatedServer,
   isReplica: boolean,
   uptimeMs: number,
 ): string {
+  const keyCount = keyspace.keys().length + cacheKeys;
   const fields = {
     redis_mode: node === null ? 'standalone' : 'cluster',
     ...(node !== null && { cluster_enabled: 1 }),
@@ -25,6 +26,7 @@ export function infoOf(
     master_replid: hashed(history.name).sha1,
     master_replid2: history.previous === null ? '0'.repeat(40) : hashed(history.previous).sha1,
     second_repl_offset: history.previous === null ? -1 : 1,
+    ...(keyCount > 0 && { db0: `keys=${keyCount},expires=0,avg_ttl=0` }),
   };
   return Object.entries(fields)
     .map(([field, value]) => `${field}:${value}\r\n`)

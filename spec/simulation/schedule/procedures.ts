@@ -1,0 +1,109 @@
+import fc from 'fast-check';
+import { GUARD_MS, type Schedule, type Step } from './Schedule';
+import { master, step } from './steps';
+
+/**
+ * Schedules in which an operator follows the manual, and nothing else goes wrong. Several procedures follow each other,
+ * because a master that has missed its copy does harm only when a second one has missed it too. `Operator` runs the steps.
+ */
+
+export type OperatorStep = Rollout | RollingRestart | Workload;
+
+/** The procedure to add, remove or replace one master. */
+export interface Rollout {
+  readonly kind: 'rollout';
+  readonly change: 'add' | 'remove' | 'replace';
+  /** Which member to remove or replace. */
+  readonly master: number;
+  /** Whether that member is dead before the rollout begins. */
+  readonly isRetiredDead: boolean;
+  /** How long before the rollout the operator tries the new addresses with `redlock status`; null for not at all. */
+  readonly statusLeadMs: number | null;
+  /** The time between the update of the first host and that of the others. */
+  readonly rolloutMs: number;
+  /** Whether processes with the old configuration start new daily jobs after the status check and during the rollout. */
+  readonly hasNewJobs: boolean;
+}
+
+/** The procedure to restart all masters. */
+export interface RollingRestart {
+  readonly kind: 'rolling-restart';
+  readonly data: 'kept' | 'lost';
+}
+
+/** A host tries all daily jobs again. None of their periods ends within a schedule. */
+export interface Workload {
+  readonly kind: 'workload';
+  readonly client: number;
+  /** Whether it also starts a job that has not run yet. */
+  readonly hasNewJob: boolean;
+  /** Whether it also acquires a lock with a fencing token. */
+  readonly isFenced: boolean;
+}
+
+/** More than the library expects a short job to scan. */
+export const LARGE_CACHE_KEYS = 12_000;
+
+/** Host 1 has a slow clock, so only the masters' counters can keep its fencing tokens above those of host 0. */
+export function betweenWorkloads(hasService: boolean, steps: readonly object[]): readonly Step[] {
+  return [
+    { kind: 'workload', client: 0, hasNewJob: true, isFenced: true },
+    { kind: 'set-clock', client: 1, ms: -3_600_000 },
+    ...(hasService ? [] : [{ kind: 'idle', ms: 2 * GUARD_MS }]),
+    ...steps,
+    { kind: 'workload', client: 1, hasNewJob: false, isFenced: true },
+  ].map((part) => ({ afterMs: 0, ...part }) as Step);
+}
+
+/** @param isRedundant whether there are at least three masters before the change */
+const rollout = (change: Rollout['change'], isRedundant = true): fc.Arbitrary<object> =>
+  step('rollout', {
+    change: fc.constant(change),
+    master,
+    isRetiredDead: fc.constantFrom(false, false, isRedundant),
+    statusLeadMs: fc.constantFrom(null, null, 1000, 2 * GUARD_MS),
+    rolloutMs: fc.constantFrom(0, 5000, GUARD_MS, 1.5 * GUARD_MS),
+    hasNewJobs: fc.boolean(),
+  });
+
+const restart = step('rolling-restart', { data: fc.constantFrom('kept', 'lost', 'lost') });
+
+/** Not every procedure is followed by a workload, because a fencing token brings the counter to all masters. */
+const workload = step('workload', { client: fc.nat({ max: 1 }), hasNewJob: fc.boolean(), isFenced: fc.boolean() });
+
+const maintenance = fc.oneof({ weight: 3, arbitrary: rollout('replace') }, { weight: 1, arbitrary: restart });
+
+type Plan = readonly [masters: number, procedures: readonly fc.Arbitrary<object>[]];
+
+const PLANS: readonly Plan[] = [
+  [3, [maintenance, maintenance]],
+  [3, [maintenance, maintenance, maintenance]],
+  [1, [rollout('add'), rollout('add'), maintenance, maintenance]],
+  // A job that a single master records after the second one has copied from it stays on that master alone.
+  [1, [rollout('add').map((added) => ({ ...added, hasNewJobs: false })), rollout('replace', false)]],
+  [3, [rollout('add'), maintenance, rollout('remove'), maintenance]],
+  [5, [maintenance, maintenance, maintenance]],
+];
+
+function schedulesOf([masters, procedures]: Plan): fc.Arbitrary<Schedule> {
+  const afterMs = fc.constantFrom(0, 0, 2 * GUARD_MS);
+  const groups = procedures.map((procedure) =>
+    fc
+      .tuple(afterMs, procedure, fc.option(workload, { freq: 2 }))
+      .map(([afterMs, what, work]) => [{ ...what, afterMs }, ...(work === null ? [] : [work])]),
+  );
+  return fc.record({
+    seed: fc.integer(),
+    masters: fc.constant(masters),
+    clients: fc.constant(2),
+    lacksReplicas: fc.constant(true),
+    hasAppendOnlyFiles: fc.boolean(),
+    cacheKeys: fc.constantFrom(0, LARGE_CACHE_KEYS),
+    latencyMs: fc.constantFrom(0.2, 0.2, 5),
+    steps: fc
+      .tuple(fc.boolean(), fc.tuple(...groups))
+      .map(([hasService, steps]) => betweenWorkloads(hasService, steps.flat())),
+  });
+}
+
+export const procedures: fc.Arbitrary<Schedule> = fc.oneof(...PLANS.map(schedulesOf));
