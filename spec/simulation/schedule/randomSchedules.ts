@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { clusterFaults, clusters } from './clusterSteps';
 import { SHARED } from './mixes';
 import { movedNames } from './movedNames';
+import { procedures } from './procedures';
 import { queues } from './queues';
 import { recipes } from './recipes';
 import { rollingCuts } from './rollingCuts';
@@ -50,6 +51,7 @@ const anySchedule: fc.Arbitrary<Schedule> = fc.oneof(
   { weight: 7, arbitrary: usedServers },
   { weight: 7, arbitrary: shortProcesses },
   { weight: 7, arbitrary: rollingCuts },
+  { weight: 3, arbitrary: procedures },
 );
 
 const sharing: fc.Arbitrary<Schedule> = fc.record({
@@ -91,6 +93,7 @@ const MIXES = {
   'used servers': usedServers,
   'short processes': shortProcesses,
   'rolling cuts': rollingCuts,
+  procedures,
   'readers and semaphores': sharing,
   queues,
   ...SHARED,

@@ -8,6 +8,7 @@ export function topicsOf({ steps }: Schedule): readonly string[] {
     'use oncePer, campaign and singleFlight': has('once-per') && has('campaign') && has('flight'),
     'move names to servers that were used before': movesToSpare || has('move-all-names'),
     'leave the masters idle between short processes': has('idle') || has('stop-masters'),
+    'follow the procedures of the manual': has('rollout') || has('rolling-restart'),
   };
   return Object.entries(topics).flatMap(([topic, applies]) => (applies ? [topic] : []));
 }
