@@ -172,7 +172,7 @@ function findMastersWithAllLiveLocks(
 
 /**
  * Whether the masters that can be reached may be new, or may have lost locks that only an unreachable master knows of. A
- * process that wants a lock has to guess ({@link chooseFounders}). One that only looks at the masters need not.
+ * process that wants a lock has to guess ({@link findMastersWithAllLiveLocks}). One that only looks at the masters need not.
  */
 export function mayBeNewOrLost(membership: Membership, views: readonly MasterView[]): boolean {
   const size = membership.members.length;
