@@ -79,7 +79,7 @@ function entryExpiryMs(entry: MembershipEntry, record: GuardRecord): number {
 }
 
 export function toMasterView(reading: GuardReading, context: ViewContext): MasterView {
-  const { master, server, record, guardState, ageTracker } = reading;
+  const { record, guardState, ageTracker } = reading;
   const { membership, id, ballot, quarantineLengthMs, wasReplicated, followsActiveMembership } = context;
   const statuses = Object.values(guardState.entries).map((entry) => entry.status);
 
@@ -100,7 +100,6 @@ export function toMasterView(reading: GuardReading, context: ViewContext): Maste
     // A replica that was restarted as a master without its data has no guard record that could reveal the change.
     mayBePromoted: guardState.origin === 'promotion' || wasReplicated,
     isPristine: mayBeNew && statuses.every((status) => status === 'pending'),
-    mayHaveKeys: !server.allowsInfo || (server.keyCounts.get(master.endpoint.db) ?? 0) > 0,
     activeForMs: membershipAges(reading),
     heartbeatAgeMs: heartbeatAges(reading),
   };

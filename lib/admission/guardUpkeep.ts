@@ -33,7 +33,7 @@ export async function ensureCurrentIncarnation(
   record: GuardRecord,
   isDurable: boolean,
 ): Promise<CurrentRecord | null> {
-  const { server } = context;
+  const { master, server } = context;
   const { state } = record;
   if (state !== null && isCurrentIncarnation(state, server)) {
     if (state.startedAtMs !== undefined) return { ...record, state };
@@ -44,7 +44,9 @@ export async function ensureCurrentIncarnation(
   }
 
   const isEmpty = record.stateText === '' && !record.isUsedByFormat1;
-  const started = isEmpty ? startFirstIncarnation(server) : stateAfterRestart(state, server, isDurable);
+  const started = isEmpty
+    ? startFirstIncarnation(server, master.endpoint.db)
+    : stateAfterRestart(state, server, isDurable);
   const written = await replaceState(context, record, {
     ...started,
     startedAtMs: started.startedAtMs ?? record.time.clockMs,

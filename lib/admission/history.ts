@@ -35,12 +35,13 @@ export function isBehindPeers(
     peer.hasServed || historyOf(membership, peer, views).some((id) => !ownHistory.includes(id));
   if (peers.some(hasMissedHistory)) return true;
 
-  // A master that began empty can also lack what no crash vector shows. A peer loses its vectors when it restarts with
+  // A new master can also lack what no crash vector shows. A peer loses its vectors when it restarts with
   // its data. And a single master keeps none, so when A becomes AB, only its keys tell A from a new master.
-  const hasBegunEmpty = ({ guardState }: MasterView): boolean => guardState.origin === 'pristine';
-  const mayHaveBeenSingle = (peer: MasterView): boolean => membership.members.length === 2 && peer.mayHaveKeys;
-  const isUnused = hasBegunEmpty(view) && ownHistory.length === 0;
-  return isUnused && peers.some((peer) => !hasBegunEmpty(peer) || mayHaveBeenSingle(peer));
+  const hadNoRecord = ({ guardState }: MasterView): boolean => guardState.origin === 'pristine';
+  const mayHaveBeenSingle = ({ guardState }: MasterView): boolean =>
+    membership.members.length === 2 && guardState.hadKeys === true;
+  const isUnused = hadNoRecord(view) && ownHistory.length === 0;
+  return isUnused && peers.some((peer) => !hadNoRecord(peer) || mayHaveBeenSingle(peer));
 }
 
 /**

@@ -26,8 +26,9 @@ export function isCurrentIncarnation(state: GuardState, server: Pick<ServerInfo,
 }
 
 /** The guard state for a master that has no guard record at all. */
-export function startFirstIncarnation(server: ServerInfo): GuardState {
-  return { ...startIncarnation(null, server), origin: 'pristine' };
+export function startFirstIncarnation(server: ServerInfo, db: number): GuardState {
+  const mayHaveKeys = !server.allowsInfo || (server.keyCounts.get(db) ?? 0) > 0;
+  return { ...startIncarnation(null, server), origin: 'pristine', ...(mayHaveKeys && { hadKeys: true }) };
 }
 
 /**

@@ -72,8 +72,6 @@ export interface MasterView {
    * and has been idle until all of its entries expired.
    */
   readonly isPristine: boolean;
-  /** False if the master's database was empty when this process connected. */
-  readonly mayHaveKeys: boolean;
   /** For each membership, a lower bound on the time since its first heartbeat. Absent if nobody has measured it. */
   readonly activeForMs: ReadonlyMap<MembershipId, number>;
   /** For each membership, an upper bound on the age of its last heartbeat. */

@@ -1,6 +1,7 @@
 /** Helpers for writing deliberate faults and their schedules. */
 import { GuardStore } from '../../lib/admission/GuardStore';
 import type { MasterView } from '../../lib/admission/membership';
+import type { GuardState } from '../../lib/protocol/guardRecord';
 import type { FlightRequest, LeaseRequest, PeriodicJob, Step } from './schedule/Schedule';
 
 /** Returns the original method, so that its replacement can call it. */
@@ -22,20 +23,17 @@ export function replace<Owner extends object, Name extends keyof Owner>(
 }
 
 /** Overrides some of the facts from which the admission rules decide. */
-export function falsifyViews(facts: Partial<MasterView>): () => void {
+export function falsifyViews(facts: Partial<MasterView>, state: Partial<GuardState> = {}): () => void {
   const viewOf = methodOf(GuardStore.prototype, 'viewOf');
   return replace(GuardStore.prototype, 'viewOf', function (this: GuardStore, reading) {
-    return { ...viewOf.call(this, reading), ...facts };
+    const view = viewOf.call(this, reading);
+    return { ...view, ...facts, guardState: { ...view.guardState, ...state } };
   });
 }
 
 /** Hides from the admission rules which memberships a master has served, so that an idle one looks new. */
 export function hideHistory(): () => void {
-  const viewOf = methodOf(GuardStore.prototype, 'viewOf');
-  return replace(GuardStore.prototype, 'viewOf', function (this: GuardStore, reading) {
-    const view = viewOf.call(this, reading);
-    return { ...view, hasServed: false, guardState: { ...view.guardState, vectors: undefined } };
-  });
+  return falsifyViews({ hasServed: false }, { vectors: undefined });
 }
 
 export function acquire(client: number, request: Partial<LeaseRequest> = {}): Step {

@@ -52,7 +52,7 @@ export const PROCEDURE_FAULTS: readonly DeliberateFault[] = [
     ...REPEATED_JOB,
     masters: 1,
     steps: betweenWorkloads(true, [rollout({ change: 'add' }), rollout()]),
-    inject: () => falsifyViews({ mayHaveKeys: false }),
+    inject: () => falsifyViews({}, { hadKeys: undefined }),
   },
   {
     name: 'a rolling restart restores only the locks that are shorter than the guard',

@@ -124,7 +124,6 @@ export class View {
       hasRestartedIdle: false,
       wasRecentlyReset: !hasOutlivedGuard && admitted === 0,
       mayBePromoted: false,
-      mayHaveKeys: false,
       isPristine: origin === 'pristine' && (admitted | lapsed) === 0,
       activeForMs: new Map(longActive.map(({ id }) => [id, LONG_MS])),
       heartbeatAgeMs: new Map(entries.map(([id]) => [id, 0])),

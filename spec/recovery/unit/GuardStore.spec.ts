@@ -30,7 +30,6 @@ async function read(overrides: Partial<GuardState>): Promise<Fixture> {
   const runScript = sinon.stub().resolves([MASTER_CLOCK_MS, '2', stored, null, null, null, null, null]);
   const master = {
     address: 'a:1',
-    endpoint: { db: 0 },
     state: { kind: 'ready' },
     updateProof: sinon.stub(),
     discardVotesInFlight: sinon.stub(),

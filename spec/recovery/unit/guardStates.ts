@@ -91,7 +91,6 @@ export function buildView(id: string, options: ViewOptions = {}): MasterView {
     wasRecentlyReset: false,
     mayBePromoted: false,
     isPristine: false,
-    mayHaveKeys: false,
     activeForMs: new Map(),
     heartbeatAgeMs: new Map(Object.keys(memberships).map((membershipId) => [membershipId, 0])),
     ...overrides,

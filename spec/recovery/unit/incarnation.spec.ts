@@ -61,7 +61,7 @@ describe('The guard state after a restart', () => {
   });
 
   it('is pristine only if the master had no guard record at all', () => {
-    expect(startFirstIncarnation(restartedServer())).to.include({ origin: 'pristine', runId: 'second' });
+    expect(startFirstIncarnation(restartedServer(), 0)).to.include({ origin: 'pristine', runId: 'second' });
     expect(stateAfterRestart(null, restartedServer(), true).origin).to.equal('data-loss');
   });
 
