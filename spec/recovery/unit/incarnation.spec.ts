@@ -60,6 +60,13 @@ describe('The guard state after a restart', () => {
     expect(next.incarnation).not.to.equal(previous.incarnation);
   });
 
+  it('records whether a database without a guard record already had keys', () => {
+    const server = { ...restartedServer(), allowsInfo: true, keyCounts: new Map([[2, 1]]) };
+
+    expect([0, 2].map((db) => startFirstIncarnation(server, db).hadKeys)).to.deep.equal([undefined, true]);
+    expect(startFirstIncarnation({ ...server, allowsInfo: false }, 0).hadKeys).to.equal(true);
+  });
+
   it('is pristine only if the master had no guard record at all', () => {
     expect(startFirstIncarnation(restartedServer(), 0)).to.include({ origin: 'pristine', runId: 'second' });
     expect(stateAfterRestart(null, restartedServer(), true).origin).to.equal('data-loss');
