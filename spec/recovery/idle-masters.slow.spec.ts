@@ -110,7 +110,7 @@ describe('Masters that only short jobs use', function () {
       await leaveMarker(pick(0, 1, 2));
       await pick(0)[0]?.kill();
       const lock = await locks.open({ connections: addressesOf(pick(0, 1, 3)), options: OPTIONS });
-      await until(() => statesOf(lock).slice(1).join() === 'ready,ready', 'a quorum votes', LONG / 2);
+      await until(() => statesOf(lock).slice(1).join() === 'ready,ready', 'a quorum votes');
 
       expect(await existsOnAll(pick(3), MARKER)).to.equal(true);
     });
@@ -165,7 +165,7 @@ describe('Masters that only short jobs use', function () {
       await fill(serverAt(servers, 1), 1);
       await serverAt(servers, 2).restartEmpty();
       const lock = await locks.open({ connections: addressesOf(servers), options: OPTIONS, ...config });
-      await until(() => statesOf(lock)[2] === 'ready', 'the restarted master votes', LONG / 2);
+      await until(() => statesOf(lock)[2] === 'ready', 'the restarted master votes');
 
       expect(await existsOnAll(servers.slice(2), MARKER)).to.equal(true);
     });
@@ -346,7 +346,7 @@ describe('Masters that only short jobs use', function () {
       await (await openWithoutFirst()).close(null);
       await ageIncarnation(serverAt(servers, 2), HOUR_MS);
       const lock = await openWithoutFirst();
-      await until(() => statesOf(lock)[2] === 'ready', 'the quarantine of the empty master is over', LONG / 2);
+      await until(() => statesOf(lock)[2] === 'ready', 'the quarantine of the empty master is over');
 
       expect(statesOf(lock).slice(1)).to.deep.equal(['quarantined', 'ready']);
       expect(await existsOnAll(servers.slice(2), MARKER)).to.equal(true);
