@@ -240,7 +240,7 @@ describe('Masters that only short jobs use', function () {
 
     it('copy from large sources if the first attempt is recent, however long the master has waited', async () => {
       await leaveAttempt(0);
-      await fill(serverAt(servers, 0), 30_000);
+      for (const server of servers.slice(0, 2)) await fill(server, 30_000);
       await openReady(servers);
 
       expect(await existsOnAll(servers, MARKER)).to.equal(true);
@@ -248,7 +248,7 @@ describe('Masters that only short jobs use', function () {
 
     it('copy from large sources if the only attempt was for an earlier incarnation', async () => {
       await leaveAttempt(2 * HOUR_MS);
-      await fill(serverAt(servers, 0), 30_000);
+      for (const server of servers.slice(0, 2)) await fill(server, 30_000);
       await openReady(servers);
 
       expect(await existsOnAll(servers, MARKER)).to.equal(true);
