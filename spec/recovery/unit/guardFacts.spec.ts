@@ -324,7 +324,7 @@ describe('The guard record of a master', () => {
 
     it('to get back the entries of other memberships when the master is admitted', async () => {
       await read({ incarnation: 'peer', entries: { [OTHER]: entryOfAge(0, { members: [...'ABD'] }) } }, b);
-      await store.markAdmitted(await read({}), OWN, []);
+      await store.markAdmitted(await read({}), OWN, store.fencingFloorFrom([]));
 
       expect(a.guardState?.entries[OTHER]?.status).to.equal('lapsed');
     });
@@ -334,7 +334,7 @@ describe('The guard record of a master', () => {
       const reading = await read({});
       const entries = { [OTHER]: entryOfAge(0, { members: [...'ABD'] }) };
       b.stateText = encodeGuardState(buildGuardState({ incarnation: 'peer', entries }));
-      await store.markAdmitted(reading, OWN, []);
+      await store.markAdmitted(reading, OWN, store.fencingFloorFrom([]));
 
       expect(store.overlapping.map(({ id }) => id)).to.eql([OTHER]);
     });
