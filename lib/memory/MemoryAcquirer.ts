@@ -113,15 +113,13 @@ export class MemoryAcquirer {
   acquireReader([key = '']: readonly string[], args: readonly string[]): unknown {
     const attempt = parseAttempt(args);
     const { token, waiter } = attempt;
-    const [isRepair] = attempt.extra;
     const holders = this.#holdersFor(key, attempt);
     const others = holders.filter((holder) => holder.token !== token);
     const isOurs = others.length < holders.length;
     const isReservedForUs = holders.length === 0 && !this.keys.isFree(key);
     const areReaders = holders.every(isReader);
 
-    const passesWriters = isReservedForUs || isRepair === '1';
-    const { position, writerAliveMs } = this.#queueReader(key, waiter, areReaders, passesWriters);
+    const { position, writerAliveMs } = this.#queueReader(key, waiter, areReaders, isReservedForUs);
 
     if (areReaders && (isOurs || (others.length < MAX_READERS && writerAliveMs === 0))) {
       const reply = this.#grant([key], attempt, others);

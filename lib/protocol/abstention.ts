@@ -17,7 +17,6 @@ export interface Abstention {
  */
 export function abstentionError(address: string, status: unknown): MasterError {
   if (status === NOT_ADMITTED_REPLY) return notAdmittedError(address);
-  if (status === 'unclear')
-    return new MasterError(address, status, 'has several tokens for the key since its recovery');
+  if (status === 'unclear') return new MasterError(address, status, 'has several tokens for the key');
   return unexpectedReplyError(address, status);
 }

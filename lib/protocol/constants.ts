@@ -22,7 +22,7 @@ export const QUEUE_PREFIX = 'redlock:waiting:';
  *
  * 1. wait queues, keepalives, and the hint that a semaphore has no free permit
  * 2. the hints about released permits
- * 3. tombstones, and the expiries of a reader index
+ * 3. tombstones, revocations, and the expiries of a reader index
  * 4. the offsets of a reader index
  */
 export const AUX_KEY_PREFIX = QUEUE_PREFIX.repeat(3);
@@ -50,6 +50,9 @@ export const EXHAUSTED_INFIX = 'none';
 
 /** Stands between the key and the beginning of the token in the name of a tombstone. */
 export const TOMBSTONE_INFIX = ' released ';
+
+/** The same for a revocation. */
+export const REVOCATION_INFIX = ' revoked ';
 
 /**
  * Appended to a key to name its run marker. `oncePer` runs a scheduled job on only one host in each period. It holds

@@ -8,7 +8,7 @@
  * | reader                  | `acquireReader.lua` | the user's key, shared with writers | `~`              |
  * | semaphore               | `acquirePermit.lua` | one key for each permit             | `=`              |
  *
- * A writer is an exclusive lock. All kinds use the same scripts to extend, verify and release.
+ * A writer is an exclusive lock. All kinds use the same scripts to extend, repair, verify and release.
  */
 import { defineScript, type Script, type ScriptArgument } from '../master/Script';
 import { PERMIT_INFIX, PERMIT_WAITER, READER_WAITER } from './constants';
@@ -31,8 +31,6 @@ export interface LockKind {
   acquireScript(keyCount: number): Script;
   /** The arguments that the acquire script takes from a waiting caller, after those that all kinds have in common. */
   waiterArguments(entry: QueueEntry, keyCount: number): readonly ScriptArgument[];
-  /** The arguments that follow the token and the TTL when a held lock is written to a master that lacks it. */
-  readonly repairArguments: readonly ScriptArgument[];
 }
 
 /** A lock token has three digits for the size of its semaphore. */
@@ -54,7 +52,6 @@ export const EXCLUSIVE: LockKind = {
   acquireScript: (keyCount) => (keyCount === 1 ? ACQUIRE_MUTEX : ACQUIRE_MULTI),
   waiterArguments: (entry, keyCount) =>
     keyCount === 1 ? [mustYield(entry)] : [mustYield(entry), entry.reserveMs, entry.slowHolderId],
-  repairArguments: [],
 };
 
 export const READER: LockKind = {
@@ -66,9 +63,6 @@ export const READER: LockKind = {
   tokenDigits: READER_KIND,
   acquireScript: () => ACQUIRE_READER,
   waiterArguments: () => [],
-  // The last argument lets the repair pass a waiting writer, which cannot win before this reader is done anyway. The
-  // others say that there is no fencing token and no queue entry.
-  repairArguments: ['', '', 0, 0, '1'],
 };
 
 export function semaphoreOf(permitCount: number): LockKind {
@@ -82,7 +76,6 @@ export function semaphoreOf(permitCount: number): LockKind {
     acquireScript: () => ACQUIRE_PERMIT,
     // A caller for which a permit has been reserved was first in line, so it has nobody to yield to.
     waiterArguments: (entry) => (entry.takesAnyReservation === true ? ['', '1'] : [mustYield(entry), '']),
-    repairArguments: [],
   };
 }
 

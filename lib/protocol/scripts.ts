@@ -9,6 +9,7 @@ import { PROBE_WRITES } from './probeWrites';
 import { READ_KEY } from './readKey';
 import { READ_LOCKS } from './readLocks';
 import { DELETE_ORPHAN, RELEASE } from './release';
+import { REPAIR } from './repair';
 import { VERIFY } from './verify';
 import { LEAVE_QUEUES } from './waitQueue';
 
@@ -19,6 +20,7 @@ const PRELOADED: readonly Script[] = [
   ACQUIRE_READER,
   ACQUIRE_PERMIT,
   EXTEND,
+  REPAIR,
   RELEASE,
   VERIFY,
   PROBE_WRITES,

@@ -8,9 +8,10 @@
 import type { MasterError } from '../master/errors';
 import type { Master } from '../master/Master';
 import type { Script, ScriptArgument } from '../master/Script';
-import { type AcquireCommand, acquireScript, decodeAcquire, encodeRepair } from '../protocol/acquire';
+import { type AcquireCommand, decodeAcquire } from '../protocol/acquire';
 import { decodeExtend, EXTEND, type ExtendRequest } from '../protocol/extend';
 import { decodeRelease, RELEASE, type ReleaseRequest } from '../protocol/release';
+import { REPAIR } from '../protocol/repair';
 import { decodeVerify, encodeVerify, VERIFY } from '../protocol/verify';
 import { encodeLeaveQueues, LEAVE_QUEUES } from '../protocol/waitQueue';
 import type { QuorumLock } from './QuorumLock';
@@ -175,9 +176,8 @@ export class MasterClient {
     const { keys, token } = quorumLock;
     const previousState = quorumLock.stateOn(this.index);
     quorumLock.setState(this.index, 'pending');
-    const args = [...keys, ...encodeRepair(token, ttlMs)];
     this.master
-      .run(acquireScript(quorumLock).sha, keys.length, args, () => !quorumLock.isReleased)
+      .run(REPAIR.sha, keys.length, [...keys, token, ttlMs], () => !quorumLock.isReleased)
       .then(
         (reply) => quorumLock.setState(this.index, reply === keys.length ? 'held' : previousState),
         (error: MasterError) => {

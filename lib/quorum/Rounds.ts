@@ -351,11 +351,13 @@ export class Rounds {
    * Deletes this lock's tokens, and no others, so it is safe to repeat and safe after the lock has expired.
    *
    * @param only the indexes of the masters to release it on, or null for all
+   * @param revokeForMs for a forced release: how long the masters refuse the holder's repairs
    */
   async release(
     quorumLock: QuorumLock,
     queueAction: QueueAction = 'none',
     only: ReadonlySet<number> | null = null,
+    revokeForMs?: number,
   ): Promise<ReleaseResult> {
     const { keys, token, previousTokens, queueEntry } = quorumLock;
     const votes = this.#newVotes(releaseVerdict);
@@ -366,6 +368,7 @@ export class Rounds {
       previousTokens,
       queueEntry,
       queueAction: this.isNotifying ? queueAction : 'no-notify',
+      revokeForMs,
     } as const;
     const round = {
       votes,

@@ -66,7 +66,7 @@ describe('A key with different tokens on two masters, when the third one recover
     await flushAndRecover(lock);
     const { details } = await thrownBy(lease.extend(LONG), ConnectionException, 'NO_QUORUM');
 
-    expect(details.getAsString('masters')).to.include(': unclear (has several tokens for the key since its recovery)');
+    expect(details.getAsString('masters')).to.include(': unclear (has several tokens for the key)');
     expect(lease.isValid()).to.equal(true);
   });
 

@@ -58,8 +58,8 @@ if freeCount == #KEYS and mustYield == '1' then
   end
 end
 
--- The keys already have our token if this is a retry after a split vote, or a repair after an extension. If only some
--- of them have it, the lock was not intact on this master, and the attempt counts as contended.
+-- The keys already have our token if this is a retry after a split vote. If only some of them have it, the lock was not
+-- intact on this master, and the attempt counts as contended.
 local isOurs = ownCount == #KEYS
 if heldCount == 0 or isOurs then
   include('grant')

@@ -43,7 +43,7 @@ if not value and mustYield == '1' then
   end
 end
 
--- The key already has our token if this is a retry after a split vote, or a repair after an extension.
+-- The key already has our token if this is a retry after a split vote.
 local isOurs = value == token
 local isReservedForUs = waiterId and value == RESERVED_PREFIX .. waiterId
 if not value or isOurs or isReservedForUs then

@@ -57,7 +57,7 @@ end
 -- reach a quorum. A waiter that any master has notified may therefore take the reservation of another.
 local isReservedForUs = waiterId and value == RESERVED_PREFIX .. waiterId
   or takesAnyReservation == '1' and value and string.sub(value, 1, #RESERVED_PREFIX) == RESERVED_PREFIX
--- The key already has our token if this is a retry after a split vote, or a repair after an extension.
+-- The key already has our token if this is a retry after a split vote.
 local isOurs = value == token
 if not value and not hasYielded or isOurs or isReservedForUs then
   include('grant')

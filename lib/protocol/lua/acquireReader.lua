@@ -7,10 +7,10 @@
   ARGV[1]  lock token
   ARGV[2]  TTL in ms
   ARGV[3]  proposed fencing token; empty or absent for none
-  ARGV[4]  waiter id; empty or absent if the caller is not willing to wait
+  Only if the caller is willing to wait:
+  ARGV[4]  waiter id
   ARGV[5]  how long the caller has waited so far, in ms
   ARGV[6]  how long its queue entry stays valid without another attempt, in ms
-  ARGV[7]  '1' for a repair: the caller already holds the lock on a quorum, so waiting writers do not stop it
   Last     admission proof
 
   The replies are those of acquireMutex.lua. If a waiting writer is what stops the caller, `ttl` is at most the time for
@@ -25,8 +25,7 @@ include('writeHolders')
 include('queueKeys')
 
 local key = KEYS[1]
-local token, ttlMs, fencingToken, waiterId, waitedMs, queueTtlMs, isRepair = unpack(ARGV)
-if waiterId == '' then waiterId = nil end
+local token, ttlMs, fencingToken, waiterId, waitedMs, queueTtlMs = unpack(ARGV)
 
 -- Find the other holders (see lib/tokenList.lua). With an index, the long value of the key need not be read.
 local others = othersInIndex(key, { token })
@@ -49,7 +48,7 @@ end
 
 -- writerAliveMs is positive if a live writer is ahead of the caller. Usually nobody waits, and there is no queue.
 local writerAliveMs = 0
-if not isReservedForUs and isRepair ~= '1' and redis.pcall('exists', queueKey(key)) ~= 0 then
+if not isReservedForUs and redis.pcall('exists', queueKey(key)) ~= 0 then
   include('readerQueue')
   writerAliveMs = earlierWriterAliveMs(key, waiterId, waitedMs)
 end

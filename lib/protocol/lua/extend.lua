@@ -22,7 +22,7 @@
     n                     extended
     { n, error }          extended, but the master rejects SET with this error and would grant no new lock
     0                     the lock is gone
-    { 'unclear' }         a recovery has left several exclusive tokens on a key; not a vote
+    { 'unclear' }         a recovery or a repair has left several exclusive tokens on a key; not a vote
     { 'not-admitted' }    this master may have lost data; not a vote
 
   ../README.md defines the terms, and explains `include` and the upper-case constants.

@@ -8,7 +8,8 @@
   Only to put the caller back into the queue after a failed attempt (otherwise empty or absent):
   ARGV[3]   how long the caller has waited so far, in ms
   ARGV[4]   how long its queue entry stays valid without another attempt, in ms
-  ARGV[5..] previous tokens of the lock, which a master still has if it missed an adoption
+  ARGV[5]   for a forced release, how long the tokens stay revoked, in ms; otherwise empty or absent
+  ARGV[6..] previous tokens of the lock, which a master still has if it missed an adoption
   Last      admission proof
 
   Replies:
@@ -20,10 +21,10 @@
 include('requireAdmissionToRelease')
 include('removeToken')
 
-local token, waiterId, waitedMs, queueTtlMs = unpack(ARGV)
+local token, waiterId, waitedMs, queueTtlMs, revokeForMs = unpack(ARGV)
 waiterId = waiterId or ''
 local ourTokens = { token }
-for i = 5, #ARGV do table.insert(ourTokens, ARGV[i]) end
+for i = 6, #ARGV do table.insert(ourTokens, ARGV[i]) end
 
 if copyDeadline then
   include('tombstones')
@@ -38,6 +39,11 @@ for _, key in ipairs(KEYS) do
   if wasRemoved and (permitCountOf(token) or 0) > MAX_PERMITS_WITHOUT_HINTS then
     include('permitHints')
     hintFreePermit(key)
+  end
+  -- This follows the deletion, because a master that has reached maxmemory accepts SET only after another write.
+  if revokeForMs and revokeForMs ~= '' then
+    include('revocations')
+    revoke(key, ourTokens, revokeForMs)
   end
 end
 

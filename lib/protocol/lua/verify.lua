@@ -10,7 +10,7 @@
   Replies:
     1                     held
     0                     the lock is gone
-    { 'unclear' }         a recovery has left several exclusive tokens on a key; not a vote
+    { 'unclear' }         a recovery or a repair has left several exclusive tokens on a key; not a vote
     { 'not-admitted' }    the lock is not here, but this master may have lost data; not a vote
 
   ../README.md defines the terms, and explains `include` and the upper-case constants.

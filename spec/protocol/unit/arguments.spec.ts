@@ -52,7 +52,7 @@ describe("A waiter's queue entry", () => {
       [ENTRY, 'none', ['', '', '']],
       [ENTRY, 'no-notify', ['-', '', '']],
     ] as const) {
-      expect(encodeRelease({ ...lock, queueEntry, queueAction })).to.eql(['token', ...args, 'previous']);
+      expect(encodeRelease({ ...lock, queueEntry, queueAction })).to.eql(['token', ...args, '', 'previous']);
     }
   });
 

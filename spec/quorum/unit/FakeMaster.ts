@@ -4,10 +4,11 @@ import { NOT_ADMITTED_REPLY } from '../../../lib/protocol/constants';
 import { EXTEND } from '../../../lib/protocol/extend';
 import { ACQUIRE_MULTI, ACQUIRE_MUTEX, ACQUIRE_PERMIT } from '../../../lib/protocol/lockKinds';
 import { RELEASE } from '../../../lib/protocol/release';
+import { REPAIR } from '../../../lib/protocol/repair';
 import { VERIFY } from '../../../lib/protocol/verify';
 
 /** The scripts that a FakeMaster understands. */
-export type Command = 'acquire' | 'extend' | 'release' | 'verify';
+export type Command = 'acquire' | 'extend' | 'release' | 'repair' | 'verify';
 
 const COMMANDS: ReadonlyMap<string, Command> = new Map([
   [ACQUIRE_MUTEX.sha, 'acquire'],
@@ -15,6 +16,7 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map([
   [ACQUIRE_PERMIT.sha, 'acquire'],
   [EXTEND.sha, 'extend'],
   [RELEASE.sha, 'release'],
+  [REPAIR.sha, 'repair'],
   [VERIFY.sha, 'verify'],
 ]);
 
@@ -74,6 +76,8 @@ export class FakeMaster {
     const canConfirm = isOurs && (isLeaseValid || command === 'verify');
     if (!this.isAdmitted && !canConfirm) return [NOT_ADMITTED_REPLY];
     switch (command) {
+      // A key holds only one token here, so a repair cannot add its own beside another.
+      case 'repair':
       case 'acquire':
         if (!isOurs && keys.some((key) => this.tokens.has(key))) return ['taken', 500, -1];
         for (const key of keys) this.tokens.set(key, token);

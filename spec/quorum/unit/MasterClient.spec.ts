@@ -201,7 +201,7 @@ describe('MasterClient', () => {
     const refused = new MasterError('m:1', 'out-of-memory', 'OOM');
     await abstentionOf(release(rejectingWith(refused)));
 
-    expect(scriptCalls).to.eql([[RELEASE.sha, 1, [...RELEASE_ARGS, '', '', '', 'first', 'second']]]);
+    expect(scriptCalls).to.eql([[RELEASE.sha, 1, [...RELEASE_ARGS, '', '', '', '', 'first', 'second']]]);
     expect(orphans.map(([{ token }]) => token)).to.eql(['token', 'first', 'second']);
   });
 

@@ -79,7 +79,7 @@ describe('An extension', () => {
           gone: expected === 'extended' ? token : undefined,
         };
         expect(tokens()).to.eql(states.map((state) => expectedTokens[state]));
-        if (expected !== 'extended') expect(commands().flat()).not.to.include('acquire');
+        if (expected !== 'extended') expect(commands().flat()).not.to.include('repair');
       });
     }
   }
@@ -155,7 +155,7 @@ describe('An extension', () => {
       expect(tokens()).not.to.include(undefined);
       await rounds.release(quorumLock);
 
-      expect(commands()[2]).to.eql(['extend', 'acquire', 'release']);
+      expect(commands()[2]).to.eql(['extend', 'repair', 'release']);
       expect(tokens()).to.eql([undefined, undefined, undefined]);
     });
 
@@ -183,7 +183,7 @@ describe('An extension', () => {
       validityOf(await rounds.extend(quorumLock, LONGER_MS, true));
       await flushPromises();
 
-      expect(masterAt(2).commands).to.eql(['extend', 'acquire']);
+      expect(masterAt(2).commands).to.eql(['extend', 'repair']);
       expect(masterAt(2).orphans).to.eql([`${quorumLock.token} for ${LONGER_MS} ms`]);
     });
   });
@@ -201,7 +201,7 @@ describe('An extension', () => {
     validityOf(await rounds.extend(quorumLock, LONGER_MS, true));
     await flushPromises();
 
-    expect(commands()[2]).to.eql(['extend', 'extend', 'extend', 'acquire']);
+    expect(commands()[2]).to.eql(['extend', 'extend', 'extend', 'repair']);
     expect(tokens()[2]).to.equal(quorumLock.token);
   });
 
@@ -257,7 +257,7 @@ describe('An extension', () => {
     masterAt(2).sendReplies();
     await flushPromises();
 
-    expect(commands()[2]).to.eql(['extend', 'acquire']);
+    expect(commands()[2]).to.eql(['extend', 'repair']);
     expect(new Set(tokens()).size).to.equal(1);
   });
 
@@ -320,7 +320,7 @@ describe('An extension', () => {
       const [{ status }] = await Promise.allSettled([lease.extend(LONGER_MS)]);
 
       expect(status).to.equal(survives ? 'fulfilled' : 'rejected');
-      if (count('holds') === 0 || count('gone', 'another') >= 2) expect(commands().flat()).not.to.include('acquire');
+      if (count('holds') === 0 || count('gone', 'another') >= 2) expect(commands().flat()).not.to.include('repair');
       await lease.release();
     });
   }
@@ -340,7 +340,7 @@ describe('An extension', () => {
       masterAt(1).sendReplies();
       await extending;
 
-      expect(commands().flat()).to.include('extend').and.not.to.include('acquire');
+      expect(commands().flat()).to.include('extend').and.not.to.include('repair');
     });
   }
 

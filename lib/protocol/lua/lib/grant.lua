@@ -5,8 +5,7 @@ local function grant(keys, token, ttlMs, isOurs, fencingToken, waiterId)
   for i = 1, #keys do
     if isOurs then
       -- A master that has reached maxmemory rejects SET, but accepts PEXPIRE. If that fails too, the key keeps its
-      -- earlier expiry, which is enough: a retry after a split vote counts its validity from before its first round,
-      -- and the reply to a repair is not a vote.
+      -- earlier expiry, which is enough: a retry after a split vote counts its validity from before its first round.
       -- The expiry is never brought forward: this may be a delayed first try, whose lock has since been extended.
       local remainingMs = redis.pcall('pttl', keys[i])
       if type(remainingMs) ~= 'number' or remainingMs < tonumber(ttlMs) then redis.pcall('pexpire', keys[i], ttlMs) end

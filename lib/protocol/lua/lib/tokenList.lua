@@ -2,8 +2,8 @@
   Reads the value of a key that has several holders.
 
   A key with one holder stores just its token, and the key's TTL is the lock's TTL. A key has several tokens if readers
-  share it, or if a recovery has copied different tokens from different masters. Each token then carries its own expiry,
-  so that a short lock does not last as long as a long one:
+  share it, if a recovery has copied different tokens from different masters, or if a repair has met another client's
+  attempt. Each token then carries its own expiry, so that a short lock does not last as long as a long one:
 
     <token>@<expiry>,<token>@<expiry>,...
 
