@@ -1553,8 +1553,7 @@ local function keepaliveKey(key, waiterId)
   return queueKey(key) .. ' ' .. waiterId
 end
 local key = KEYS[1]
-local token, ttlMs, fencingToken, waiterId, waitedMs, queueTtlMs, isRepair = unpack(ARGV)
-if waiterId == '' then waiterId = nil end
+local token, ttlMs, fencingToken, waiterId, waitedMs, queueTtlMs = unpack(ARGV)
 local others = othersInIndex(key, { token })
 local value, isReservedForUs, hasOneHolder = false, false, false
 if not others then
@@ -1570,7 +1569,7 @@ if not others then
   if value and not isList then others.areReaders = false end
 end
 local writerAliveMs = 0
-if not isReservedForUs and isRepair ~= '1' and redis.pcall('exists', queueKey(key)) ~= 0 then
+if not isReservedForUs and redis.pcall('exists', queueKey(key)) ~= 0 then
   local function channelName(waiterId)
     return 'redlock:free:' .. string.sub(waiterId, 1, 12)
   end
@@ -3357,10 +3356,10 @@ local function removeToken(key, ourTokens)
   end
   return true, false
 end
-local token, waiterId, waitedMs, queueTtlMs = unpack(ARGV)
+local token, waiterId, waitedMs, queueTtlMs, revokeForMs = unpack(ARGV)
 waiterId = waiterId or ''
 local ourTokens = { token }
-for i = 5, #ARGV do table.insert(ourTokens, ARGV[i]) end
+for i = 6, #ARGV do table.insert(ourTokens, ARGV[i]) end
 if copyDeadline then
   local cachedNowMs = nil
   local function nowMs()
@@ -3414,6 +3413,15 @@ for _, key in ipairs(KEYS) do
       if existed == 0 then redis.pcall('pexpire', hints, 1000) end
     end
     hintFreePermit(key)
+  end
+  if revokeForMs and revokeForMs ~= '' then
+    local function revocationKey(key, token)
+      return 'redlock:waiting:redlock:waiting:redlock:waiting:' .. key .. ' revoked ' .. string.sub(token, 1, 23)
+    end
+    local function revoke(key, tokens, ttlMs)
+      for _, token in ipairs(tokens) do redis.pcall('set', revocationKey(key, token), '', 'PX', ttlMs) end
+    end
+    revoke(key, ourTokens, revokeForMs)
   end
 end
 if waiterId == '-' or waiterId == '' and deletedCount == 0 and (removedCount == 0 or #KEYS == 1) then
@@ -3517,6 +3525,258 @@ for _, key in ipairs(KEYS) do
   end
 end
 return removedCount
+`,
+  repair: `--!df flags=allow-undeclared-keys
+if redis.replicate_commands then redis.replicate_commands() end
+local proof = table.remove(ARGV)
+local membershipField = string.sub(proof, 1, 13)
+local admission = string.sub(proof, 13 + 1, 33)
+if #proof > 33 then
+  local function checkSameServer(replicationId)
+    local info = redis.pcall('info', 'replication')
+    if type(info) == 'string' and not string.find(info, 'master_replid:' .. replicationId, 1, true) then
+      return { err = 'REPLACED' .. ' the server now has the data of another server' }
+    end
+    return nil
+  end
+  local failure = checkSameServer(string.sub(proof, 33 + 1))
+  if failure then return failure end
+end
+if proof ~= '' then
+  local stored = redis.call('hget', 'redlock:guard', membershipField)
+  if stored ~= admission then
+    local function refuseProof(stored, presented)
+      if stored and string.sub(stored, 1, 12) == string.sub(presented, 1, 12) then
+        return { err = 'OUTDATED' .. ' the crash vector has changed' }
+      end
+      return { 'not-admitted' }
+    end
+    return refuseProof(stored, admission)
+  end
+end
+local function revocationKey(key, token)
+  return 'redlock:waiting:redlock:waiting:redlock:waiting:' .. key .. ' revoked ' .. string.sub(token, 1, 23)
+end
+local function isRevoked(key, token)
+  return redis.pcall('exists', revocationKey(key, token)) == 1
+end
+local cachedNowMs = nil
+local function nowMs()
+  if not cachedNowMs then
+    local time = redis.call('time')
+    cachedNowMs = time[1] * 1000 + math.floor(time[2] / 1000)
+  end
+  return cachedNowMs
+end
+local function isReaderToken(text, start)
+  local kindAt = (start or 1) + 14
+  return string.sub(text, kindAt, kindAt + 4 - 1) == '8fff'
+end
+local function startsLikeToken(value)
+  return string.sub(value, 9, 9) == '-' and string.sub(value, 24, 24) == '-'
+    and string.sub(value, 36 + 1, 36 + 1) == ' '
+end
+local function isToken(value)
+  local length = #value
+  if length > 158 or length <= 36 + 1 + 21 then return false end
+  local timestampAt = length - 21 + 1
+  return startsLikeToken(value)
+    and string.find(value, ' ', 36 + 2, true) == timestampAt
+    and string.sub(value, timestampAt + 11, timestampAt + 11) == 'T'
+    and string.sub(value, length) == 'Z'
+end
+local function holderIdOf(token)
+  return string.sub(token, 1, 8)
+end
+local function isReservation(value)
+  return string.sub(value, 1, #'next:') == 'next:'
+end
+local function listEntry(token, expiryMs)
+  return token .. '@' .. string.format('%.0f', expiryMs)
+end
+local function parseEntry(list, start)
+  local separatorAt = string.find(list, '@', start, true) or #list
+  local expiryMs = tonumber(string.sub(list, separatorAt + 1, separatorAt + 13)) or 0
+  return expiryMs, separatorAt, separatorAt + 13 + 2
+end
+local function isTokenList(value)
+  local expiryMs, separatorAt = parseEntry(value, 1)
+  return expiryMs > 0 and isToken(string.sub(value, 1, separatorAt - 1))
+end
+local function othersInList(list, ourTokens)
+  local isOwnStart = {}
+  for _, token in ipairs(ourTokens) do isOwnStart[string.find(list, token .. '@', 1, true) or 0] = true end
+  local others = { count = 0, lastExpiryMs = 0, areReaders = true }
+  local now, runs, runStart, start = nowMs(), {}, 1, 1
+  while start <= #list do
+    local expiryMs, _, nextStart = parseEntry(list, start)
+    if isOwnStart[start] then others.ownExpiryMs = math.max(others.ownExpiryMs or 0, expiryMs) end
+    if expiryMs > now and not isReaderToken(list, start) then others.areReaders = false end
+    if isOwnStart[start] or expiryMs <= now then
+      if runStart < start then table.insert(runs, string.sub(list, runStart, start - 2)) end
+      runStart = nextStart
+    else
+      others.count = others.count + 1
+      if expiryMs > others.lastExpiryMs then others.lastExpiryMs = expiryMs end
+    end
+    start = nextStart
+  end
+  if runStart <= #list then table.insert(runs, string.sub(list, runStart)) end
+  others.text = table.concat(runs, ',')
+  return others
+end
+local function numericHolderId(text, start)
+  return tonumber(string.sub(text, start, start + 8 - 1), 16) or 0
+end
+local function expiriesKey(key)
+  return 'redlock:waiting:redlock:waiting:redlock:waiting:' .. key
+end
+local function offsetsKey(key)
+  return 'redlock:waiting:' .. expiriesKey(key)
+end
+local function deleteIndex(key)
+  redis.pcall('del', expiriesKey(key))
+  redis.pcall('del', offsetsKey(key))
+end
+local function invalidateIndex(key)
+  redis.call('setrange', key, 8 + 1, '1')
+end
+local function dropExpiredReaders(key)
+  local earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+  while earliest[2] and tonumber(earliest[2]) <= nowMs() do
+    if redis.pcall('zpopmin', expiriesKey(key)).err then return false end
+    earliest = redis.pcall('zrange', expiriesKey(key), 0, 0, 'WITHSCORES')
+  end
+  return true
+end
+local function othersInIndex(key, ourTokens)
+  local header = redis.pcall('getrange', key, 8, 8 + #'-0000-8fff-8000-000000000000 index 2026-01-01T00:00:00Z@1000000000000' - 1)
+  if header ~= '-0000-8fff-8000-000000000000 index 2026-01-01T00:00:00Z@1000000000000' then return nil end
+  local listLength = redis.pcall('setrange', key, 0, '')
+  local maxLength = redis.pcall('hget', offsetsKey(key), 'longest')
+  if type(listLength) ~= 'number' or type(maxLength) ~= 'string' then return nil end
+  if listLength > tonumber(maxLength) then
+    deleteIndex(key)
+    return nil
+  end
+  local now = nowMs()
+  if not dropExpiredReaders(key) then return nil end
+  local others = { listLength = listLength, ourTokens = ourTokens, offsets = {}, lastExpiryMs = 0, areReaders = true }
+  local ownLiveCount = 0
+  for _, token in ipairs(ourTokens) do
+    local offset = redis.pcall('hget', offsetsKey(key), token)
+    local entry = offset and redis.pcall('getrange', key, offset, offset + #token + 13) or ''
+    if string.sub(entry, 1, #token) == token then
+      local expiryMs = tonumber(string.sub(entry, #token + 2))
+      others.offsets[token] = offset
+      others.ownExpiryMs = math.max(others.ownExpiryMs or 0, expiryMs)
+      if expiryMs > now then ownLiveCount = ownLiveCount + 1 end
+    end
+  end
+  local latest = redis.pcall('zrange', expiriesKey(key), -1 - ownLiveCount, -1, 'WITHSCORES')
+  local lastRank = redis.pcall('zrank', expiriesKey(key), latest[#latest - 1] or '')
+  if type(lastRank) ~= 'number' then return nil end
+  others.count = lastRank + 1 - ownLiveCount
+  for i = 1, #latest, 2 do
+    if not others.offsets[latest[i]] then others.lastExpiryMs = tonumber(latest[i + 1]) end
+  end
+  return others
+end
+local function updateIndexedList(key, others, token, expiryMs, ttlMs)
+  local isComplete = true
+  local function updateIndex(...)
+    isComplete = type(redis.pcall(...)) == 'number' and isComplete
+  end
+  if token then
+    redis.call('setrange', key, others.listLength, ',' .. listEntry(token, expiryMs))
+    updateIndex('zadd', expiriesKey(key), expiryMs, token)
+    updateIndex('hset', offsetsKey(key), token, others.listLength + 1)
+    if not others.ownExpiryMs then updateIndex('hset', offsetsKey(key), 'name', numericHolderId(token, 1)) end
+  end
+  for _, ownToken in ipairs(others.ourTokens) do
+    local offset = others.offsets[ownToken]
+    if offset then
+      redis.call('setrange', key, offset + 36 - #'000000000000', '000000000000')
+      redis.call('setrange', key, offset + #ownToken + 1, '1000000000000')
+      if ownToken ~= token then updateIndex('zrem', expiriesKey(key), ownToken) end
+    end
+  end
+  updateIndex('pexpire', expiriesKey(key), ttlMs)
+  updateIndex('pexpire', offsetsKey(key), ttlMs)
+  if not isComplete then invalidateIndex(key) end
+end
+local function mayBuildIndex(key)
+  local builtMs = redis.pcall('hget', offsetsKey(key), 'made')
+  if type(builtMs) == 'table' or builtMs and nowMs() - builtMs < 10000 then return false end
+  return type(redis.pcall('setrange', key, 0, '')) == 'number'
+end
+local function writeIndexedList(key, entries, ttlMs)
+  local header = holderIdOf(entries) .. '-0000-8fff-8000-000000000000 index 2026-01-01T00:00:00Z@1000000000000' .. ','
+  local list = header .. entries
+  redis.call('set', key, list, 'PX', ttlMs)
+  local expiries, offsets = expiriesKey(key), offsetsKey(key)
+  deleteIndex(key)
+  local isComplete = type(redis.pcall('pexpire', expiries, ttlMs)) == 'number'
+  local start, holderIdSum = #header + 1, 0
+  while isComplete and start <= #list do
+    local expiryMs, separatorAt, nextStart = parseEntry(list, start)
+    local token = string.sub(list, start, separatorAt - 1)
+    isComplete = type(redis.pcall('zadd', expiries, expiryMs, token)) == 'number'
+    redis.pcall('hset', offsets, token, start - 1)
+    holderIdSum = holderIdSum + numericHolderId(token, 1)
+    start = nextStart
+  end
+  redis.pcall('hset', offsets, 'longest', 2 * #list, 'made', nowMs(), 'name', holderIdSum)
+  redis.pcall('pexpire', expiries, ttlMs)
+  redis.pcall('pexpire', offsets, ttlMs)
+  if not isComplete then invalidateIndex(key) end
+end
+local function writeHolders(key, others, token, expiryMs)
+  local remainingMs = math.max(others.lastExpiryMs, expiryMs or 0) - nowMs()
+  if remainingMs <= 0 then return redis.call('del', key) end
+  local ttlMs = string.format('%.0f', remainingMs)
+  if others.offsets then
+    if redis.pcall('pexpire', key, ttlMs) == 1 then return updateIndexedList(key, others, token, expiryMs, ttlMs) end
+    others = othersInList(redis.call('get', key), others.ourTokens)
+  end
+  local value = others.text
+  if token then value = value .. (value == '' and '' or ',') .. listEntry(token, expiryMs) end
+  if not string.find(value, ',', 1, true) then value = string.sub(value, 1, string.find(value, '@', 1, true) - 1) end
+  if #value >= 2000 and others.areReaders and mayBuildIndex(key) then
+    return writeIndexedList(key, value, ttlMs)
+  end
+  return redis.call('set', key, value, 'PX', ttlMs)
+end
+local token, ttlMs = ARGV[1], tonumber(ARGV[2])
+local function readHolders(key)
+  local others = isReaderToken(token) and othersInIndex(key, { token })
+  if not others then
+    local value = redis.pcall('get', key)
+    if type(value) == 'table' then return false end
+    if not value or isReservation(value) then return true end
+    local keyTtlMs = redis.call('pttl', key)
+    local list = isToken(value) and listEntry(value, nowMs() + keyTtlMs) or value
+    if keyTtlMs < 0 or not isTokenList(list) then return false end
+    others = othersInList(list, { token })
+    others.areReaders = others.areReaders and isReaderToken(token)
+  end
+  return others.count < 1000, others
+end
+local otherHolders = {}
+for i, key in ipairs(KEYS) do
+  local hasRoom, others = readHolders(key)
+  if not hasRoom or isRevoked(key, token) then return 0 end
+  otherHolders[i] = others or false
+end
+for i, key in ipairs(KEYS) do
+  local others = otherHolders[i]
+  if others then
+    writeHolders(key, others, token, math.max(nowMs() + ttlMs, others.ownExpiryMs or 0))
+  else
+    redis.call('set', key, token, 'PX', ARGV[2])
+  end
+end
+return #KEYS
 `,
   verify: `--!df flags=allow-undeclared-keys
 if redis.replicate_commands then redis.replicate_commands() end
@@ -3924,6 +4184,7 @@ type ScriptName =
   | 'readKey'
   | 'readLocks'
   | 'release'
+  | 'repair'
   | 'verify'
   | 'writeFencingToken'
   | 'writeGuard'
