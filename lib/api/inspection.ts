@@ -88,6 +88,9 @@ const SCAN_COUNT = 500;
 /** How many keys `list` inspects concurrently, and how many permits `forceRelease` releases concurrently. */
 const BATCH_SIZE = 50;
 
+/** A revocation outlasts the lock by this much, because the holder may renew it between the read and the release. */
+const REVOCATION_MARGIN_MS = 60_000;
+
 /** A holder with its lock token, which is a secret and must not reach the caller. Null for data that is not a lock. */
 type TokenHolder = readonly [token: string | null, LockHolder];
 
@@ -184,7 +187,7 @@ export async function forceRelease(
 }
 
 /**
- * If one exclusive holder has a quorum, only its token is deleted. A token on the remaining masters may belong to the next
+ * If a holder has a quorum, only its token is deleted, or those of all readers. Any other token may belong to the next
  * holder's attempt. Deleting it would undo a grant which that process is counting towards its quorum.
  */
 async function releaseKey(
@@ -193,9 +196,9 @@ async function releaseKey(
   { key, holders: held, isHeld }: HeldKey,
   startedMs: number,
 ): Promise<readonly LockHolder[]> {
-  const { rounds } = session.masterSet;
-  const areReaders = held.every(([token]) => token !== null && kindOf(token).sharesKey);
-  const targets = (isHeld && !areReaders ? held.slice(0, 1) : held).filter(([token]) => token !== null);
+  const { rounds, masters } = session.masterSet;
+  const holders = held.slice(0, 1).every(isReader) ? held.filter(isReader) : held.slice(0, 1);
+  const targets = (isHeld ? holders : held).filter(([token]) => token !== null);
   const [token, ...formerTokens] = targets.flatMap(([token]) => token ?? []);
   if (token === undefined) {
     if (held.length > 0) throw foreignKeyError(context, key);
@@ -204,7 +207,9 @@ async function releaseKey(
   const released = targets.map(([, holder]) => holder);
   const longestTtlMs = Math.max(...released.map(({ remainingMs }) => remainingMs ?? 0));
   const quorumLock = rounds.adopt({ keys: session.redisKeys([key]), token, formerTokens, longestTtlMs });
-  const { verdict, votes } = await rounds.release(quorumLock);
+  // A single master is never repaired, because no other one could confirm the lock.
+  const revokeForMs = masters.length > 1 ? longestTtlMs + REVOCATION_MARGIN_MS : undefined;
+  const { verdict, votes } = await rounds.release(quorumLock, 'none', null, revokeForMs);
   if (verdict === 'no-quorum') {
     throw session.reportNoQuorum(context, 'release', [key], votes.masterVotes.map(toMasterReport), startedMs);
   }
@@ -213,6 +218,8 @@ async function releaseKey(
   for (const { owner } of released) session.observer.emit({ kind: 'forced', context, key, owner: owner ?? 'another' });
   return released;
 }
+
+const isReader = ([token]: TokenHolder): boolean => token !== null && kindOf(token).sharesKey;
 
 function readFromAll(session: Session, key: string, permitCount: number): Promise<Readings> {
   const [name = key] = session.redisKeys([key]);
