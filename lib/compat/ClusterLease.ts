@@ -12,6 +12,7 @@ import type { Lease } from '../lease/Lease';
 import type { ReleaseOutcome } from '../lease/leaseData';
 import { abortOnRead, onLeaseEnd } from '../lease/leaseSignal';
 import type { Renewable } from '../lease/Renewer';
+import { leasesWithSharedToken } from '../lease/sharedTokens';
 import { ExpiryTimer } from '../time/ExpiryTimer';
 import { withTimeout } from '../time/sleep';
 import { Stopwatch, systemClock } from '../time/Stopwatch';
@@ -166,7 +167,7 @@ export class ClusterLease implements Renewable {
     const error = this.quorumLease.error ?? lockLostError(null, this.quorumLease.keys, reason);
     // A renewal that was in flight during the release must not abort a routine that has already finished.
     if (!this.#isReleased) this.#controller.abort(error);
-    void this.rollBack();
+    if (reason === PLAIN_KEY_TAKEN || !leasesWithSharedToken.has(this.quorumLease)) void this.rollBack();
     return error;
   }
 }

@@ -10,6 +10,7 @@ import { EventEmitter } from 'node:events';
 import type { RedisClient, RedisLockOptions, RetrySettings } from '../config/RedisLockConfig';
 import type { CancelSignal } from '../contract/CancelSignal';
 import { isLockError } from '../contract/ErrorCode';
+import { leasesWithSharedToken } from '../lease/sharedTokens';
 import { runHolding } from '../observe/telemetry';
 import { DropInOptions } from './dropInOptions';
 import { RedlockCall, type HeldResources } from './RedlockCall';
@@ -251,7 +252,9 @@ export class Redlock extends (EventEmitter as new () => RedlockEvents) {
 
   #createLock(call: RedlockCall, value: string, duration: number, held: HeldResources | null): RedlockLock {
     const lock = new RedlockLock(this, call.resources, value, call.attempts.entries, call.expirationOf(held, duration));
-    if (held !== null) heldLocks.set(lock, held);
+    if (held === null) return lock;
+    heldLocks.set(lock, held);
+    leasesWithSharedToken.add(held.quorumLease);
     return lock;
   }
 }
@@ -285,6 +288,8 @@ function runWhileRenewing<T>(
 ): Promise<T> {
   // A lock on an empty list of resources has no lease, and cannot be lost.
   if (held === undefined) return routine(new AbortController().signal);
+  // The routine does not get the lock's value, so no other process can extend it.
+  leasesWithSharedToken.delete(held.quorumLease);
   held.session.renewer.add(held.lease, duration);
   return runHolding(held.quorumLease, () => routine(withError(held.lease.signal)));
 }

@@ -196,10 +196,11 @@ export class LeaseRounds {
     ).start();
   }
 
-  onLost(lease: LeaseInfo, quorumLock: QuorumLock, why: string): void {
+  /** @param leftovers the lock to release on the masters that still have it, or null to leave it there */
+  onLost(lease: LeaseInfo, leftovers: QuorumLock | null, why: string): void {
     this.#unregister(lease);
     for (const key of lease.keys) this.session.observer.emit({ kind: 'lost', context: this.context, key, why });
-    this.#releaseLeftovers(quorumLock);
+    if (leftovers !== null) this.#releaseLeftovers(leftovers);
   }
 
   onHandedOver(lease: LeaseInfo, quorumLock: QuorumLock): void {

@@ -26,6 +26,7 @@ import type { HolderChain } from './LeasePolicy';
 import type { HeldLock, LeaseRounds } from './LeaseRounds';
 import { abortOnRead, notifyLeaseEnd } from './leaseSignal';
 import { REVOKED } from './lossReasons';
+import { leasesWithSharedToken } from './sharedTokens';
 
 /** An extension that `maxHold` would cap below this is skipped. */
 const MIN_EXTENSION_MS = 10;
@@ -279,15 +280,16 @@ export class QuorumLease implements Lease {
     const elapsedMs = stopwatch.elapsedMs();
     const heldAtExpiryMs = this.heldMs() - elapsedMs + ttlMs;
     const maxHoldMs = this.maxHoldMs - heldAtExpiryMs < MIN_EXTENSION_MS ? this.maxHoldMs : null;
-    this.#lose(this.#rounds.describeExpiry(this, { ttlMs, maxHoldMs, noticedLateMs: elapsedMs - validityMs }));
+    const reason = this.#rounds.describeExpiry(this, { ttlMs, maxHoldMs, noticedLateMs: elapsedMs - validityMs });
+    this.#lose(reason, leasesWithSharedToken.has(this));
   }
 
-  #lose(reason: string): void {
+  #lose(reason: string, mayBeHeldElsewhere = false): void {
     if (this.#state.kind !== 'held') return;
     const { quorumLock } = this.#state;
     const error = lockLostError(this.#rounds.context, this.keys, reason);
     void this.#end(outcomeWithoutVotes('expired'), error);
-    this.#rounds.onLost(this, quorumLock, reason);
+    this.#rounds.onLost(this, mayBeHeldElsewhere ? null : quorumLock, reason);
     this.#controller?.abort(error);
   }
 
