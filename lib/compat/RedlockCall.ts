@@ -198,7 +198,8 @@ export class RedlockCall {
         const result = await clusterLease.writePlainKeys(ttlMs);
         if (result !== 'contended' && clusterLease.isValid())
           return { session, lease: clusterLease, quorumLease: lease, value };
-        await clusterLease.rollBack();
+        // A reply that came too late is not rolled back either, because another process may have extended the lock since.
+        if (result === 'contended') await clusterLease.rollBack();
         return null;
       }),
     );
