@@ -187,6 +187,26 @@ describe('Redlock on a Redis Cluster, next to hosts that run the redlock package
     expect(await redis.exists('by-value')).to.equal(0);
   });
 
+  for (const origin of ['acquired', 'rebuilt']) {
+    it(`leaves a lock that another host has extended, if the extension of the ${origin} lock is answered too late`, async () => {
+      const client = connect();
+      const redlock = new Redlock([client], ONCE);
+      const acquired = await redlock.acquire([origin], LONG);
+      const rebuild = (host: Redlock): Lock => new Lock(host, [origin], acquired.value, [], Date.now() + LONG);
+      const repair = breakScripts(client, async (send) => {
+        repair();
+        const reply = await send();
+        await rebuild(newHost).extend(LONG);
+        return sleep(SHORT, reply);
+      });
+
+      expect(await succeeds((origin === 'acquired' ? acquired : rebuild(redlock)).extend(SHORT))).to.equal(false);
+      // A deletion would have been sent before this command, on the same connection.
+      expect(await client.get(origin)).to.equal(acquired.value);
+      expect(await quorumOnly.tryAcquireLock(null, origin, LONG)).to.equal(false);
+    });
+  }
+
   it('releases the lock of an old host by its value', async () => {
     const { value } = await oldHost.acquire(['old-value'], LONG);
     await new Lock(newHost, ['old-value'], value, [], 0).release();
