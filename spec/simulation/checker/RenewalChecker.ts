@@ -1,4 +1,4 @@
-import type { HeldLease } from '../Client';
+import { type HeldLease, NODE_TIMEOUT_MS } from '../Client';
 import type { Environment } from '../environment/Environment';
 import type { Network } from '../network/Network';
 import { areReadersAt, tokensAt } from '../server/MasterSet';
@@ -66,12 +66,34 @@ export class RenewalChecker {
     const { client, keys } = held;
     const track = (isAble: (voter: Voter) => boolean): Availability =>
       new Availability(this.environment, this.network, client, isAble);
+    const attempts = new Map<string, number>();
     const record = {
       extending: track((voter) => canExtend(held, voter)),
-      voting: track((voter) => canExtend(held, voter) || canGrant(client, voter, keys)),
+      voting: track(
+        (voter) =>
+          canExtend(held, voter) || canGrant(client, voter, keys) || this.#hasOnlyAttempts(held, voter, attempts),
+      ),
     };
     this.#records.set(held, record);
     return record;
+  }
+
+  /**
+   * Whether nothing but the passing attempts of other clients keeps a master from storing or extending the lock. A
+   * repair must win against them, however closely they follow each other.
+   *
+   * @param firstSeenMs when each token was first seen on each master
+   */
+  #hasOnlyAttempts({ client, keys, token, ttlMs }: HeldLease, voter: Voter, firstSeenMs: Map<string, number>): boolean {
+    if (ttlMs < MIN_BUSY_TTL_MS || client.application.isEarlyFormat2 === true) return false;
+    const { nowMs, tokenOwners } = this.environment;
+    const isPassing = (other: string): boolean => {
+      const name = `${voter.server.name} ${voter.tag} ${other}`;
+      if (!firstSeenMs.has(name)) firstSeenMs.set(name, nowMs);
+      return tokenOwners.has(other) && nowMs - (firstSeenMs.get(name) ?? 0) < NODE_TIMEOUT_MS;
+    };
+    const others = keys.flatMap((key) => tokensAt(voter, key)).filter((other) => other !== token);
+    return others.length > 0 && others.every(isPassing) && canGrant(client, voter, []);
   }
 }
 
@@ -98,6 +120,9 @@ interface ExtensionRecord {
 
 /** Twice `node_timeout`. A shorter TTL may expire while one master is slow, and the library warns about it. */
 const MIN_TTL_MS = 1000;
+
+/** A shorter lease may expire while a repair waits for another client's attempt to be rolled back. */
+const MIN_BUSY_TTL_MS = 3000;
 
 /** The time that a client may need to reconnect to slow masters and renew a lease. */
 const RECONNECT_MS = 2500;
