@@ -2,6 +2,7 @@ import type { Client, HeldLease } from './Client';
 import { rangeOfVotingSlot } from './cluster/Cluster';
 import { DataLosses } from './DataLosses';
 import type { SimulatedProcess } from './environment/SimulatedProcess';
+import { HeldLockCalls } from './HeldLockCalls';
 import { IdlePeriods } from './IdlePeriods';
 import { MasterChanges } from './MasterChanges';
 import { Operator } from './Operator';
@@ -51,6 +52,9 @@ export class StepRunner {
       case 'idle':
       case 'stop-masters':
         return this.#idlePeriods.run(step);
+      case 'force-release':
+      case 'share-lock':
+        return new HeldLockCalls(this.system).run(step);
       case 'cancel':
         return this.#cancel(step.nth);
       case 'release':

@@ -15,6 +15,7 @@ import type { ViolationKind } from './checker/Violations';
 import type { ClusterSettings } from './cluster/Cluster';
 import { ClusterNode } from './cluster/ClusterNode';
 import { acquire, later, methodOf, replace } from './faultTools';
+import { HELD_LOCK_FAULTS } from './heldLockFaults';
 import { patchLua } from './patchLua';
 import { PROCEDURE_FAULTS } from './procedureFaults';
 import { RECIPE_FAULTS } from './recipeFaults';
@@ -41,7 +42,7 @@ export interface DeliberateFault {
   /** The application of each client, if they differ. */
   readonly applications?: readonly Application[];
   /** Further settings of the schedule. */
-  readonly settings?: Pick<Schedule, 'outageTimeoutMs' | 'hasAppendOnlyFiles' | 'sparesUsedAgoMs' | 'cacheKeys'>;
+  readonly settings?: Partial<Omit<Schedule, 'seed' | 'steps'>>;
   /** `options.restart_guard` */
   readonly restartGuardMs?: number;
   /** The rate of the masters' clocks; 1 is exact. */
@@ -345,6 +346,7 @@ export const DELIBERATE_FAULTS: readonly DeliberateFault[] = [
       });
     },
   },
+  ...HELD_LOCK_FAULTS,
   ...VECTOR_FAULTS,
   ...SHORTCUT_FAULTS,
   ...PROCEDURE_FAULTS,

@@ -17,11 +17,12 @@ import { READ_LOCKS } from '../../../lib/protocol/readLocks';
 import { READ_GUARD, WRITE_GUARD } from '../../../lib/protocol/guardScripts';
 import { WRITE_FENCING_TOKEN } from '../../../lib/protocol/fencing';
 import { DELETE_ORPHAN, RELEASE } from '../../../lib/protocol/release';
+import { REPAIR } from '../../../lib/protocol/repair';
 import { withShortIndexes } from '../server/shortIndexes';
 import type { Operation, Word } from './Operation';
 import * as values from './values';
 
-/** The scripts by name. `readKey.lua` is missing, because no simulated client inspects a key. */
+/** The scripts by name. `readKey.lua` is missing, because the waiting times in its reply depend on the speed of the test. */
 export const SCRIPTS: ReadonlyMap<string, Script> = new Map(
   Object.entries({
     'acquire mutex': withLongReservations(ACQUIRE_MUTEX),
@@ -29,6 +30,7 @@ export const SCRIPTS: ReadonlyMap<string, Script> = new Map(
     'acquire permit': withLongReservations(ACQUIRE_PERMIT),
     'acquire reader': withLongReservations(ACQUIRE_READER),
     extend: EXTEND,
+    repair: REPAIR,
     release: withLongReservations(RELEASE),
     'delete orphan': withLongReservations(DELETE_ORPHAN),
     verify: VERIFY,
@@ -113,7 +115,8 @@ export const scriptCalls: readonly { readonly weight: number; readonly arbitrary
   acquireCall(4, 'acquire permit', values.permitKeys, values.permitToken),
   acquireCall(8, 'acquire reader', values.singleKey, values.readerToken),
   scriptCall(4, 'extend', keys, flat(token, ttlMs, flag, flag, maxReplacedMs, previousTokens, proof)),
-  scriptCall(4, 'release', keys, flat(token, queueAction, previousTokens, proof)),
+  scriptCall(4, 'release', keys, flat(token, queueAction, fc.constantFrom('', '', 300_000), previousTokens, proof)),
+  scriptCall(3, 'repair', keys, fc.tuple(token, ttlMs, proof)),
   scriptCall(2, 'leave queues', keys, fc.tuple(waiter)),
   scriptCall(2, 'delete orphan', keys, fc.tuple(token, proof)),
   scriptCall(2, 'verify', keys, flat(token, previousTokens, proof)),

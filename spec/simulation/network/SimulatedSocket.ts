@@ -67,6 +67,8 @@ export class SimulatedSocket extends EventEmitter {
   setNoDelay(): void {}
   setKeepAlive(): void {}
   resume(): void {}
+  ref(): void {}
+  unref(): void {}
 
   /** The library uses this only as a connect timeout. 0 cancels it. */
   setTimeout(ms: number, onTimeout = (): void => {}): void {

@@ -1,5 +1,6 @@
 import type { Application } from './Application';
 import type { OperatorStep } from './procedures';
+import type { HeldLockCall } from './heldLocks';
 import type { WriteError } from '../server/rejections';
 import type { RestartData } from '../server/SimulatedServer';
 import type { ClusterSettings } from '../cluster/Cluster';
@@ -40,6 +41,7 @@ export interface Schedule {
 export type Step = { readonly afterMs: number } & (
   | ClientAction
   | RecipeCall
+  | HeldLockCall
   | IdlePeriod
   | ProcessChange
   | ProcessFault

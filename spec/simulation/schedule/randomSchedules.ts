@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { clusterFaults, clusters } from './clusterSteps';
+import { heldLocks } from './heldLocks';
 import { SHARED } from './mixes';
 import { movedNames } from './movedNames';
 import { procedures } from './procedures';
@@ -48,6 +49,7 @@ const mutexes: fc.Arbitrary<Schedule> = fc.record({
 const anySchedule: fc.Arbitrary<Schedule> = fc.oneof(
   { weight: 52, arbitrary: mutexes },
   { weight: 27, arbitrary: recipes },
+  { weight: 7, arbitrary: heldLocks },
   { weight: 7, arbitrary: usedServers },
   { weight: 7, arbitrary: shortProcesses },
   { weight: 7, arbitrary: rollingCuts },
@@ -90,6 +92,7 @@ const MIXES = {
   'one application': anySchedule,
   mutexes,
   recipes,
+  'held locks': heldLocks,
   'used servers': usedServers,
   'short processes': shortProcesses,
   'rolling cuts': rollingCuts,
