@@ -152,7 +152,9 @@ export async function loadTls(material: Section): Promise<TlsSettings> {
   const { path } = material;
   const read = (name: string): Promise<string[]> =>
     Promise.all(readPemSources(material, name).map((source) => readPem(`${path}.${name}`, source)));
-  const [ca, certs, [key]] = await Promise.all([read('ca'), read('cert'), read('key')]);
+  const readAll = (): Promise<[string[], string[], string[]]> => Promise.all([read('ca'), read('cert'), read('key')]);
+  const texts = await readAll();
+  const [ca, certs, [key]] = texts;
   const passphrase = material.secret('passphrase')?.reveal() ?? '';
   // createSecureContext silently skips an invalid `ca`, and a key whose type differs from the certificate's.
   for (const text of ca)
@@ -179,7 +181,11 @@ export async function loadTls(material: Section): Promise<TlsSettings> {
     createSecureContext({ ...(ca.length > 0 && { ca }), ...(key !== undefined && { cert, key, passphrase }) }),
   );
   const rejectUnauthorized = verifiesCertificates(material);
-  return Object.freeze({ secureContext, servername: material.text('servername'), rejectUnauthorized });
+  const reload = async (): Promise<TlsSettings> =>
+    JSON.stringify(await readAll()) === JSON.stringify(texts) ? settings : loadTls(material);
+  const fixed = { secureContext, servername: material.text('servername'), rejectUnauthorized };
+  const settings: TlsSettings = Object.freeze({ ...fixed, ...(texts.flat().length > 0 && { reload }) });
+  return settings;
 }
 
 /**
