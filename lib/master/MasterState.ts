@@ -14,7 +14,7 @@
  * be sent to the master.
  */
 
-import type { MasterError } from './errors';
+import { handlingOf, type MasterError } from './errors';
 
 /** Only a `ready` master votes. The other states, except the first, have the error that explains why it does not. */
 export type MasterState =
@@ -37,7 +37,7 @@ export type MasterState =
     }
   /**
    * There is no usable connection, and we keep reconnecting. `isReconnecting` is set if a working connection has just
-   * been closed, for example by an idle timeout. The next one is then likely to be ready within milliseconds.
+   * ended, for example after an idle timeout or a failover. The next one is then likely to be ready within milliseconds.
    */
   | { readonly kind: 'unavailable'; readonly error: MasterError; readonly isReconnecting?: boolean }
   /** The lock was closed. */
@@ -105,7 +105,7 @@ export function transition(current: MasterLifecycle, event: MasterEvent): Master
     case 'disconnected': {
       // After a timeout, or a connection attempt that failed, there is no reason to expect a quick return.
       const wasWorking = kind === 'ready' || kind === 'unadmitted';
-      const state = nonVotingState(event.error, wasWorking && event.error.kind === 'unreachable');
+      const state = nonVotingState(event.error, wasWorking && handlingOf(event.error.kind) === 'resend');
       return { ...enter(state), isHandshakeDone: false };
     }
     case 'closed':

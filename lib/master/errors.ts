@@ -1,59 +1,73 @@
-/** The error type for everything that keeps a master from voting, and the classification of Redis error replies. */
-
-/** The cause may go away by itself. */
-const TRANSIENT = { isPermanent: false, mayHaveMoved: false };
-
-/** The cause may go away by itself, or the server may have been replaced. */
-const TRANSIENT_OR_MOVED = { isPermanent: false, mayHaveMoved: true };
-
-/** Retrying does not help until someone changes the configuration or the server. */
-const PERMANENT = { isPermanent: true, mayHaveMoved: false };
+/**
+ * The error type for everything that keeps a master from voting, the table of what to do about each kind of failure, and
+ * the classification of Redis error replies.
+ */
 
 /**
- * Retrying does not help, but rediscovery may. For example, the address may have been reassigned to another service
- * that rejects our password, or a certificate file may have been renewed.
+ * What a failure means for the connection and for the scripts that were sent on it.
+ *
+ * - `keep`: the connection stays, and the failure is the script's result. A handshake that fails starts again in any case.
+ * - `replace`: the connection is replaced, but the next one may take long. A script is sent again only within its own
+ *   timeout, and only if CLIENT KILL can stop the first try, which may still be on its way.
+ * - `resend`: the connection is replaced, and the next one is likely to work at once. Scripts get extra time to wait for it,
+ *   and are sent again.
  */
-const PERMANENT_OR_MOVED = { isPermanent: true, mayHaveMoved: true };
+export type Handling = 'keep' | 'replace' | 'resend';
 
-/** The reasons why a master did not vote. Users see these names in errors, events and the status. */
+interface Policy {
+  /** Whether the cause may go away by itself, so that waiting can help. Otherwise someone has to change something. */
+  readonly passes: boolean;
+  readonly handling: Handling;
+  /** Whether discovery may help, for example because the address now belongs to a service that rejects our password. */
+  readonly mayHaveMoved: boolean;
+}
+
+const passing = (handling: Handling): Policy => ({ passes: true, handling, mayHaveMoved: false });
+const lasting = (handling: Handling): Policy => ({ passes: false, handling, mayHaveMoved: false });
+const orMoved = (policy: Policy): Policy => ({ ...policy, mayHaveMoved: true });
+
+/**
+ * The reasons why a master did not vote. Users see these names in errors, events and the status. Opening, calls and
+ * subscriptions all judge a failure by this table, so that a starting process treats a master as a running one does.
+ */
 const ERROR_KINDS = {
-  timeout: TRANSIENT_OR_MOVED, // Connected, but no reply within `options.node_timeout`.
-  unreachable: TRANSIENT_OR_MOVED, // The connection was refused, reset or timed out, or the DNS lookup failed.
-  certificate: PERMANENT_OR_MOVED, // The TLS handshake failed.
-  closed: TRANSIENT, // This process closed the lock.
-  loading: TRANSIENT, // The server has restarted and is loading its data.
-  'wrong-password': PERMANENT_OR_MOVED,
-  'no-password': PERMANENT_OR_MOVED,
-  'no-permission': PERMANENT, // The ACL user lacks a permission.
-  'read-only': TRANSIENT_OR_MOVED, // The server is a replica, possibly because a failover has demoted it.
-  'not-persisting': TRANSIENT, // The server rejects writes because it cannot write to disk (MISCONF).
-  'out-of-memory': TRANSIENT,
-  'too-many-clients': TRANSIENT,
-  'foreign-key': TRANSIENT, // The key holds data that is not a lock.
-  'given-back': TRANSIENT, // The attempt was rolled back before the master ran its acquire.
-  late: TRANSIENT, // The master granted the lock after its validity time had passed.
-  replica: PERMANENT_OR_MOVED, // The configured address is that of a replica.
-  failover: TRANSIENT, // Another server has become the master, or is about to.
-  'unknown-master': PERMANENT, // The Sentinels monitor no master with this name.
-  duplicate: PERMANENT_OR_MOVED, // Another configured master is the same server.
-  unadmitted: TRANSIENT, // We are finding out whether the master has lost data.
-  recovering: TRANSIENT, // The master may have lost locks, and they are being copied from the other masters.
-  quarantined: TRANSIENT, // The master may have lost locks, and waits until they have expired.
-  unclear: TRANSIENT, // A recovery left several exclusive tokens on a key, and the master cannot tell which is held.
-  unfenced: TRANSIENT, // The master did not accept the proposed fencing token.
-  'not-asked': TRANSIENT, // This process had too many rounds in flight to send the script in time.
-  'cluster-shard': PERMANENT_OR_MOVED, // The server is a cluster node that does not serve every key.
-  'cluster-down': TRANSIENT, // The cluster node has just started, is cut off, or is migrating the key's slot.
-  'cross-slot': TRANSIENT, // A cluster node accepts these keys together only if they have a common hash tag.
-  sentinel: PERMANENT_OR_MOVED, // The configured master is a Sentinel.
-  'no-sentinel': PERMANENT, // The configured Sentinels are not Sentinels.
-  'no-node': PERMANENT, // The configured cluster nodes are not in cluster mode.
-  'not-redis': PERMANENT_OR_MOVED, // The server does not speak the Redis protocol.
-  'unknown-command': PERMANENT, // The server lacks a required command.
-  unsupported: PERMANENT, // The server restricts scripts in a way that no lock works with this configuration.
-  'too-few-replicas': TRANSIENT, // The server rejects writes because of `min-replicas-to-write` (NOREPLICAS).
-  'newer-version': PERMANENT, // A newer release of this library has stored data that this one cannot read.
-  unexpected: TRANSIENT, // Anything else; see the message.
+  timeout: orMoved(passing('replace')), // Connected, but no reply within `options.node_timeout`.
+  unreachable: orMoved(passing('resend')), // The connection was refused, reset or timed out, or the DNS lookup failed.
+  certificate: orMoved(lasting('replace')), // The TLS handshake failed.
+  closed: passing('keep'), // This process closed the lock.
+  loading: passing('resend'), // The server is loading its data, after a restart or because it has become a replica.
+  'wrong-password': orMoved(lasting('keep')),
+  'no-password': orMoved(lasting('keep')),
+  'no-permission': lasting('keep'), // The ACL user lacks a permission.
+  'read-only': orMoved(passing('resend')), // The server has become a replica. Its address may lead to the new master by now.
+  'not-persisting': passing('keep'), // The server rejects writes because it cannot write to disk (MISCONF).
+  'out-of-memory': passing('keep'),
+  'too-many-clients': passing('keep'),
+  'foreign-key': passing('keep'), // The key holds data that is not a lock.
+  'given-back': passing('keep'), // The attempt was rolled back before the master ran its acquire.
+  late: passing('keep'), // The master granted the lock after its validity time had passed.
+  replica: orMoved(passing('replace')), // The address leads to a replica, perhaps only until a failover has ended.
+  failover: passing('replace'), // Another server has become the master, or is about to.
+  'unknown-master': lasting('keep'), // The Sentinels monitor no master with this name.
+  duplicate: orMoved(lasting('keep')), // Another configured master is the same server.
+  unadmitted: passing('replace'), // We are finding out whether the master has lost data.
+  recovering: passing('keep'), // The master may have lost locks, and they are being copied from the other masters.
+  quarantined: passing('keep'), // The master may have lost locks, and waits until they have expired.
+  unclear: passing('keep'), // A recovery left several exclusive tokens on a key, and the master cannot tell which is held.
+  unfenced: passing('keep'), // The master did not accept the proposed fencing token.
+  'not-asked': passing('keep'), // This process had too many rounds in flight to send the script in time.
+  'cluster-shard': orMoved(lasting('replace')), // The server is a cluster node that does not serve every key.
+  'cluster-down': passing('keep'), // The cluster node has just started, is cut off, or is migrating the key's slot.
+  'cross-slot': passing('keep'), // A cluster node accepts these keys together only if they have a common hash tag.
+  sentinel: orMoved(lasting('keep')), // The configured master is a Sentinel.
+  'no-sentinel': lasting('keep'), // The configured Sentinels are not Sentinels.
+  'no-node': lasting('keep'), // The configured cluster nodes are not in cluster mode.
+  'not-redis': orMoved(lasting('replace')), // The server does not speak the Redis protocol.
+  'unknown-command': lasting('keep'), // The server lacks a required command.
+  unsupported: lasting('keep'), // The server restricts scripts in a way that no lock works with this configuration.
+  'too-few-replicas': passing('keep'), // The server rejects writes because of `min-replicas-to-write` (NOREPLICAS).
+  'newer-version': lasting('keep'), // A newer release of this library has stored data that this one cannot read.
+  unexpected: passing('keep'), // Anything else; see the message.
 };
 
 export type MasterErrorKind = keyof typeof ERROR_KINDS;
@@ -131,11 +145,6 @@ export function isAuthError(kind: MasterErrorKind): boolean {
   return kind === 'wrong-password' || kind === 'no-password';
 }
 
-/** Whether the error suggests that another server has become the master. */
-export function isDemotionError(kind: MasterErrorKind): boolean {
-  return kind === 'read-only' || kind === 'loading' || kind === 'cluster-shard' || kind === 'failover';
-}
-
 /** Returns the error for a master whose admission proof has failed, so that it may lack locks that it granted. */
 export function notAdmittedError(address: string): MasterError {
   return new MasterError(address, 'unadmitted', 'may have lost data, and is being checked before it votes again');
@@ -147,10 +156,14 @@ export function timeoutError(address: string, ms: number): MasterError {
 
 /** Whether retrying cannot help. */
 export function isPermanent(kind: MasterErrorKind): boolean {
-  return ERROR_KINDS[kind].isPermanent;
+  return !ERROR_KINDS[kind].passes;
 }
 
-/** Whether the error may go away with a new address, credentials or certificates from discovery. */
+export function handlingOf(kind: MasterErrorKind): Handling {
+  return ERROR_KINDS[kind].handling;
+}
+
+/** Whether the error may go away with a new address or new settings from discovery. */
 export function mayHaveMoved(kind: MasterErrorKind): boolean {
   return ERROR_KINDS[kind].mayHaveMoved;
 }

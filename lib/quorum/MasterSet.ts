@@ -122,7 +122,8 @@ export class MasterSet implements MasterOwner, VotingSet {
    * the background if they take longer.
    *
    * @param shouldContinue is called repeatedly until then, and decides whether to wait beyond `connect_timeout`
-   * @throws ConfigException DUPLICATE_MASTER or NOT_A_MASTER if an address does not lead to an independent master
+   * @throws ConfigException DUPLICATE_MASTER or NOT_A_MASTER if an address does not lead to an independent master. A
+   *   replica is waited for first, like a master that is down
    * @throws ConnectionException NO_QUORUM if the wait ends without a quorum
    * @throws the reason of `signal` if it fires first
    */
@@ -139,7 +140,7 @@ export class MasterSet implements MasterOwner, VotingSet {
 
     const hasQuorum = (): boolean => masters.filter(({ state }) => isConnected(state)).length >= quorum;
     const isDecided = (): boolean => hasQuorum() || findFatalError(masters, quorum) !== null;
-    const errorFor = (caller: ContextLike): Error => openError(caller, this, masters, null);
+    const errorFor = (caller: ContextLike): Error => openError(caller, this, masters);
     const isOver = (isOverdue: boolean): boolean => {
       const failed = masters.filter(({ state }) => !isConnected(state) && !isStarting(state));
       const lacksQuorum = failed.length > this.#toleratedFailures;
@@ -154,8 +155,7 @@ export class MasterSet implements MasterOwner, VotingSet {
       const haveAllReplied = (): boolean => !masters.some(({ state }) => isStarting(state));
       await this.#stateWaiter.until(haveAllReplied, nodeTimeoutMs, signal);
     }
-    const fatalError = findFatalError(masters, quorum);
-    if (!wasDecidedInTime || fatalError !== null) throw openError(context, this, masters, fatalError);
+    if (!wasDecidedInTime || findFatalError(masters, quorum) !== null) throw errorFor(context);
     this.#sinceOpened = new Stopwatch(systemClock);
   }
 

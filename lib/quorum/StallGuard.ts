@@ -7,11 +7,12 @@
  * could acquire a lock that one of them holds.
  *
  * So it starts over like a new process: every master loses its vote until it has been admitted again, and no acquire
- * counts until each master has been heard from or has had `node_timeout` to reply.
+ * counts until each master has been heard from or has had time to reply. That is two timeouts, because the connection
+ * from before the stall may be dead, and the first timeout only shows that.
  */
 
 import { MasterError } from '../master/errors';
-import type { Master } from '../master/Master';
+import { type Master, MAX_CALL_FACTOR } from '../master/Master';
 import { isStarting } from '../master/MasterState';
 import { Timer } from '../time/Timer';
 
@@ -54,7 +55,8 @@ export class StallGuard {
   }
 
   #recheck(master: Master): void {
-    this.#catchUpDeadlineMs = performance.now() + this.nodeTimeoutMs;
+    const maxWaitMs = MAX_CALL_FACTOR * this.nodeTimeoutMs;
+    this.#catchUpDeadlineMs = performance.now() + maxWaitMs;
     const error = new MasterError(master.address, 'unadmitted', 'is being rechecked because this process stalled');
     this.#recheckErrors.add(error);
     // The master is probably healthy, so scripts wait for its admission instead of failing at once.
@@ -64,7 +66,7 @@ export class StallGuard {
     const stopWaiting = (): void => {
       if (master.lastError === error) master.reportNotVoting(error);
     };
-    new Timer(stopWaiting, 2 * this.nodeTimeoutMs, true);
+    new Timer(stopWaiting, maxWaitMs, true);
   }
 }
 

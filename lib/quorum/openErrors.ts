@@ -2,7 +2,7 @@
 
 import { ConfigException, type ApplicationException } from 'pip-services4-commons-node';
 import { traceIdOf, type ContextLike } from '../contract/Context';
-import { ErrorCode, isLockError } from '../contract/ErrorCode';
+import { ErrorCode, isLockError, type LockError } from '../contract/ErrorCode';
 import { isPermanent, MasterError, type MasterErrorKind } from '../master/errors';
 import type { Master } from '../master/Master';
 import { describeMasterError, noQuorumError, type MasterReport, type VotingSet } from './noQuorum';
@@ -24,7 +24,7 @@ const CLIENT_ADVICE: Partial<Record<MasterErrorKind, string>> = {
  * error, such as a wrong password, on so many masters that the rest cannot form a quorum.
  */
 export function findFatalError(masters: readonly Master[], quorum: number): MasterError | null {
-  const errors = masters.flatMap(({ state }) => (state.kind === 'unavailable' ? [state.error] : []));
+  const errors = errorsOf(masters);
   const duplicate = errors.find(({ kind }) => kind === 'duplicate');
   if (duplicate !== undefined) return duplicate;
   const permanent = errors.filter(({ kind }) => isPermanent(kind));
@@ -32,30 +32,47 @@ export function findFatalError(masters: readonly Master[], quorum: number): Mast
   return permanent.find(({ kind }) => NOT_A_MASTER.includes(kind)) ?? permanent[0] ?? null;
 }
 
-/** DUPLICATE_MASTER or NOT_A_MASTER if `fatalError` shows a wrong address, and NO_QUORUM otherwise. */
-export function openError(
-  context: ContextLike,
-  voters: VotingSet,
-  masters: readonly Master[],
-  fatalError: MasterError | null,
-): ApplicationException {
-  if (fatalError === null || !NOT_A_MASTER.includes(fatalError.kind)) {
+/**
+ * Returns the error of a replica without which there can be no quorum, or null. It is worth waiting for, because a failover
+ * may be in progress. If the wait ends first, the address is more likely to be wrong.
+ */
+function findBlockingReplica(masters: readonly Master[], quorum: number): MasterError | null {
+  const blocking = errorsOf(masters).filter(({ kind }) => kind === 'replica' || isPermanent(kind));
+  if (blocking.length <= masters.length - quorum) return null;
+  return blocking.find(({ kind }) => kind === 'replica') ?? null;
+}
+
+function errorsOf(masters: readonly Master[]): readonly MasterError[] {
+  return masters.flatMap(({ state }) => (state.kind === 'unavailable' ? [state.error] : []));
+}
+
+/** The error for a wait that has ended: DUPLICATE_MASTER or NOT_A_MASTER if an address seems wrong, or else NO_QUORUM. */
+export function openError(context: ContextLike, voters: VotingSet, masters: readonly Master[]): ApplicationException {
+  const cause = findFatalError(masters, voters.quorum) ?? findBlockingReplica(masters, voters.quorum);
+  if (cause === null || !NOT_A_MASTER.includes(cause.kind)) {
     const error = noQuorumError(context, 'The lock could not be opened', voters, masters.map(reportState));
     const advice = adviceForClients(masters);
     if (advice.length > 0) error.message = [error.message.replace(/\.$/, ''), ...advice].join('. ');
     return error;
   }
-  const { address, kind, message: reason } = fatalError;
+  const { address, kind, message: reason } = cause;
   const code = kind === 'duplicate' ? ErrorCode.DUPLICATE_MASTER : ErrorCode.NOT_A_MASTER;
   const message = `The connection to ${voters.labelOf(address)} cannot be used: it ${reason}`;
-  return new ConfigException(traceIdOf(context), code, message)
-    .withDetails('address', address)
-    .withDetails('reason', reason);
+  const exception = new ConfigException(traceIdOf(context), code, message);
+  return Object.assign(exception.withDetails('address', address).withDetails('reason', reason), { cause });
+}
+
+/**
+ * Whether a call failed because too few masters could vote. Whatever waits out an outage must ask this, and not look for
+ * NO_QUORUM alone: during a failover, a process that is still opening its lock gets NOT_A_MASTER instead.
+ */
+export function isOutageError(error: unknown): error is LockError<'NO_QUORUM' | 'NOT_A_MASTER'> {
+  return isLockError(error, 'NO_QUORUM') || isTransientOpenError(error);
 }
 
 /** Whether a failed `open` might succeed if it is simply tried again. */
 export function isTransientOpenError(error: unknown): boolean {
-  if (!isLockError(error, 'NO_QUORUM')) return false;
+  if (!isLockError(error, 'NO_QUORUM', 'NOT_A_MASTER')) return false;
   const cause: unknown = error.cause;
   return !(cause instanceof MasterError && isPermanent(cause.kind));
 }

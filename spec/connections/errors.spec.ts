@@ -81,13 +81,16 @@ describe('When a master', () => {
       });
 
       it('NO_QUORUM names two such masters, and locks are granted again after the fault', async () => {
+        const startedMs = performance.now();
         const lock = await open();
         await injectFault(lock, 2);
+        // On a busy machine, the setup may amount to a rest, after which a call also tries a new connection.
+        const mayHaveRested = performance.now() - startedMs > NODE_TIMEOUT_MS;
         const attempt = () => thrownBy(lock.tryAcquireLock('123', 'key', LONG), ConnectionException, 'NO_QUORUM');
         const { value, awakeMs } = await timed(attempt);
         const { details } = value;
 
-        expect(awakeMs).to.be.below(NODE_TIMEOUT_MS + SLACK_MS);
+        expect(awakeMs).to.be.below((mayHaveRested ? 2.5 : 1) * NODE_TIMEOUT_MS + SLACK_MS);
         for (const port of portsOf(faulty)) {
           expect(details.getAsString('masters')).to.match(new RegExp(`127\\.0\\.0\\.1:${port}: ${reportedAs.source}`));
         }
@@ -123,7 +126,7 @@ describe('When a master', () => {
     }
 
     for (const port of portsOf(faulty))
-      expect(details.getAsString('masters')).to.match(new RegExp(`:${port}: unreachable \\(read ECONNRESET\\)`));
+      expect(details.getAsString('masters')).to.match(new RegExp(`:${port}: unreachable \\(connect ECONNREFUSED `));
     await servesAgain(lock, 1000);
   });
 

@@ -128,7 +128,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     title: 'was demoted to a replica',
-    reportedAs: /read-only \(READONLY /,
+    reportedAs: /replica \(is a replica/,
     detectedBy: 'attempt',
     inject: ({ admin }) => admin.call('REPLICAOF', '127.0.0.1', 1),
     repair: ({ admin }) => admin.call('REPLICAOF', 'NO', 'ONE'),

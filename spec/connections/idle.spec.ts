@@ -1,7 +1,6 @@
 import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../lib';
-import { IDLE_MS } from '../../lib/master/connection/Deadlines';
 import {
   addressesOf,
   existsOnAll,
@@ -15,10 +14,7 @@ import {
 import { until } from '../support/until';
 import { useWallClockSkips } from './wallClock';
 
-/** Long enough for two tries, and shorter than the round limit. */
 const NODE_TIMEOUT_MS = 1900;
-/** A round trip this short makes the instance treat the connection as idle rather than slow. */
-const QUICK_MS = 20;
 
 describe('An idle connection', () => {
   const locks = useLocks();
@@ -31,22 +27,22 @@ describe('An idle connection', () => {
   async function openIdle(nodeTimeoutMs = NODE_TIMEOUT_MS): Promise<RedisLock> {
     const options = { node_timeout: nodeTimeoutMs, notify: false };
     const lock = await locks.open({ connections: addressesOf(proxies), options });
-    await until(async () => {
-      await lock.tryAcquireLock('123', `other ${Math.random()}`, LONG);
-      return lock.getStatus().masters.every(({ roundTripMs }) => (roundTripMs ?? Infinity) < QUICK_MS);
-    }, 'all round trips are short');
-    skipAhead(IDLE_MS);
+    await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
+    skipAhead(nodeTimeoutMs);
     return lock;
   }
 
-  it('that is half open causes no failed call', async () => {
-    const lock = await openIdle();
-    for (const proxy of proxies) proxy.halfOpen();
+  // With the longer timeout, the grant on the next connection comes after the round limit.
+  for (const nodeTimeoutMs of [1000, 2100]) {
+    it(`that is half open causes no failed call with a node_timeout of ${nodeTimeoutMs} ms`, async () => {
+      const lock = await openIdle(nodeTimeoutMs);
+      for (const proxy of proxies) proxy.halfOpen();
 
-    expect(await lock.tryAcquireLock('123', 'key', LONG)).to.equal(true);
-    await lock.releaseLock('123', 'key');
-    await until(isNowhere, 'no master has the lock');
-  });
+      expect(await lock.tryAcquireLock('123', 'key', LONG)).to.equal(true);
+      await lock.releaseLock('123', 'key');
+      await until(isNowhere, 'no master has the lock');
+    });
+  }
 
   it('that the server closes causes no failed call', async () => {
     const lock = await openIdle();
@@ -62,7 +58,8 @@ describe('An idle connection', () => {
     const lock = await openIdle(300);
     for (const proxy of proxies.slice(1)) proxy.drop();
 
-    await thrownBy(lock.tryAcquireLock('123', 'key', LONG), ConnectionException, 'NO_QUORUM');
+    const { cause } = await thrownBy(lock.tryAcquireLock('123', 'key', LONG), ConnectionException, 'NO_QUORUM');
+    expect(cause).to.have.property('kind', 'timeout');
     for (const proxy of proxies) proxy.pass();
     await until(isNowhere, 'no master has the lock');
   });

@@ -60,22 +60,4 @@ describe('A connection that is closed or not yet open', () => {
 
     expect(events).to.eql([]);
   });
-
-  it('stops its half-open probe when it closes', async () => {
-    const timersBefore = await timersOfMocha();
-    await open();
-    await connection.call('PING');
-    await waitFor(150, 'the connection is idle');
-    proxy().hold('down');
-    const refused = pingError();
-    await until(
-      () => proxy().connections === 2 || events.at(-1) !== 'connected',
-      'the probe has opened a second connection',
-    );
-    await connection.close();
-    await refused;
-    await nextTurn();
-
-    expect(activeTimers()).to.equal(timersBefore);
-  });
 });

@@ -2,7 +2,6 @@ import { setImmediate as nextTick } from 'node:timers/promises';
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import { membershipExpiryMs } from '../../lib/admission/membership';
-import { IDLE_MS } from '../../lib/master/connection/Deadlines';
 import { addressesOf, collectWarnings, existsOnNone, LONG, useLocks } from '../support/locks';
 import { blockEventLoop } from '../support/block';
 import { RedisServer } from '../support/RedisServer';
@@ -45,7 +44,7 @@ for (const hasClient of [true, false]) {
       const options = { node_timeout: NODE_TIMEOUT_MS, connect_timeout: LONG, ...moreOptions };
       const lock = await locks.open({ connections, options }, collectWarnings(warnings));
       await until(() => areAllReady(lock), 'all masters are ready');
-      skipAhead(IDLE_MS);
+      skipAhead(NODE_TIMEOUT_MS);
       warnings.length = 0;
       return lock;
     }

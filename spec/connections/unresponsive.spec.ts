@@ -8,6 +8,7 @@ import { startMasters } from '../support/masters';
 import { AwakeClock, timed } from '../support/AwakeClock';
 import { blockEventLoop } from '../support/block';
 import { until } from '../support/until';
+import { useWallClockSkips } from './wallClock';
 
 const NODE_TIMEOUT_MS = 300;
 /** How much longer a call may take than the timeout that it waits for. */
@@ -15,8 +16,7 @@ const SLACK_MS = 100;
 /** How many times longer a call may take than the same call with only healthy masters. */
 const MAX_SLOWDOWN = 5;
 const CALLS = 100;
-/** An idle connection gets only a third of the timeout for its first reply. */
-const TIMED_OUT = `timeout \\(no answer within (?:${NODE_TIMEOUT_MS}|${NODE_TIMEOUT_MS / 3}) ms\\)`;
+const TIMED_OUT = `timeout \\(no answer within ${NODE_TIMEOUT_MS} ms\\)`;
 
 const BUSY = `
 local function now()
@@ -42,9 +42,13 @@ const failedAttempt = async (lock: RedisLock): Promise<FailedAttempt> => {
   );
   return { message: value.details.getAsString('masters'), tookMs: performance.now() - startedMs, awakeMs };
 };
+/** When the current test began. No connection of it has been unused for longer. */
+let testStartedMs = 0;
 const expectOneTimeout = ({ message, tookMs, awakeMs }: FailedAttempt): void => {
   expect(tookMs).to.be.at.least(NODE_TIMEOUT_MS - 1);
-  expect(awakeMs).to.be.below(NODE_TIMEOUT_MS + SLACK_MS);
+  // On a busy machine, the setup may amount to a rest, after which a call also tries a new connection.
+  const mayHaveRested = performance.now() - tookMs - testStartedMs > NODE_TIMEOUT_MS;
+  expect(awakeMs).to.be.below((mayHaveRested ? 2.5 : 1) * NODE_TIMEOUT_MS + SLACK_MS);
   expect(message.match(/: timeout \(/g)).to.have.length(2);
 };
 const acquireAndRelease = async (lock: RedisLock, key = 'key'): Promise<void> => {
@@ -73,6 +77,8 @@ describe('An unresponsive master', () => {
   const locks = useLocks();
   const masters = useMasters(3);
   const proxies = useProxies(masters);
+  const skipAhead = useWallClockSkips();
+  beforeEach(() => (testStartedMs = performance.now()));
 
   const open = (options: object = {}, connections: readonly object[] = addressesOf(masters)): Promise<RedisLock> =>
     locks.open({ connections, options: { node_timeout: NODE_TIMEOUT_MS, ...options } });
@@ -130,6 +136,18 @@ describe('An unresponsive master', () => {
       () => failedAttempt(lock),
       () => timed(() => acquireAndRelease(healthy, 'another key')),
     );
+  });
+
+  it('delays the first call after a rest by two timeouts when no quorum is left', async () => {
+    const lock = await open();
+    await Promise.all(masters.slice(1).map((master) => master.pause()));
+    skipAhead(NODE_TIMEOUT_MS);
+    const { message, tookMs, awakeMs } = await failedAttempt(lock);
+
+    expect(tookMs).to.be.at.least(NODE_TIMEOUT_MS);
+    // The rollback of the third master's grant waits for up to half a timeout.
+    expect(awakeMs).to.be.below(2.5 * NODE_TIMEOUT_MS + SLACK_MS);
+    expect(message.match(/: timeout \(/g)).to.have.length(2);
   });
 
   it('times out even if it sends its reply byte by byte', async () => {

@@ -9,7 +9,7 @@
 import { randomUUID } from 'node:crypto';
 import { GUARD_KEY } from '../../protocol/constants';
 import { LUA } from '../../protocol/scripts.generated';
-import { isCommandDenied, isDemotionError, isDenial, MasterError } from '../errors';
+import { handlingOf, isCommandDenied, isDenial, MasterError } from '../errors';
 import { nullIfDenied, unexpectedReplyError, parseInteger } from '../replies';
 import { defineScript, type Script } from '../Script';
 import { parseServerInfo, type ServerInfo } from '../ServerInfo';
@@ -161,7 +161,7 @@ export class Handshake {
   /** Judges the checks of the required commands, so that a missing one is reported before the first vote fails. */
   async #requireCommands(required: readonly PermissionCheck[], failures: readonly FailedCheck[]): Promise<void> {
     const { connection } = this;
-    const fatal = failures.find(({ error }) => error.mayHaveRun || isDemotionError(error.kind));
+    const fatal = failures.find(({ error }) => error.mayHaveRun || handlingOf(error.kind) !== 'keep');
     if (fatal !== undefined) throw fatal.error;
 
     const unknownCommands = failures

@@ -5,12 +5,16 @@
  * correctness must never depend on them.
  */
 
-import { isDenial } from '../errors';
+import { Timer } from '../../time/Timer';
+import { handlingOf, isDenial, type MasterError } from '../errors';
 import { untagMessage } from '../Script';
 import type { ServerConnection } from './Connection';
 
 /** How long to wait before retrying a SUBSCRIBE that was denied. An operator may have granted it since. */
 const RETRY_DENIED_AFTER_MS = 10_000;
+
+/** How long to wait before retrying a SUBSCRIBE that the server could not accept, because it was full or busy. */
+const RETRY_REFUSED_AFTER_MS = 1_000;
 
 const POLLING = 'waiting calls poll instead of being notified of a release';
 
@@ -29,6 +33,8 @@ export class Subscription {
   #isConnected = false;
   /** When the latest SUBSCRIBE was denied, on the monotonic clock; -Infinity if it was not. */
   #deniedAtMs = -Infinity;
+  /** Pending while a refused SUBSCRIBE waits to be sent again. */
+  #retryTimer: Timer | null = null;
 
   constructor(
     private readonly connection: ServerConnection,
@@ -37,7 +43,7 @@ export class Subscription {
 
   /** True from the moment SUBSCRIBE is sent, because the server runs it before any later command. */
   get isSubscribed(): boolean {
-    return this.#isConnected && this.#isRequested;
+    return this.#isConnected && this.#isRequested && this.#retryTimer === null;
   }
 
   get #isRequested(): boolean {
@@ -66,8 +72,13 @@ export class Subscription {
 
   onDisconnected(): void {
     const wasSubscribed = this.isSubscribed;
-    this.#isConnected = false;
+    this.close();
     if (wasSubscribed) this.#subscriber?.onSubscriptionChange();
+  }
+
+  close(): void {
+    this.#isConnected = false;
+    this.#cancelRetry();
   }
 
   onMessage(message: string): void {
@@ -77,15 +88,27 @@ export class Subscription {
 
   #sendSubscribe(): void {
     this.#deniedAtMs = -Infinity;
+    this.#cancelRetry();
     this.connection.subscribe(this.#channel).then(
       () => this.#subscriber?.onSubscriptionChange(),
-      (error: unknown) => {
-        // Any other error usually means that the connection was lost, and the next one subscribes again.
-        if (!isDenial(error)) return;
-        this.#deniedAtMs = performance.now();
-        this.#subscriber?.onSubscriptionChange();
-        this.warn(`does not allow SUBSCRIBE, so ${POLLING}. ${GRANT_SUBSCRIBE}`);
-      },
+      (error: MasterError) => this.#onFailed(error),
     );
+  }
+
+  #onFailed(error: MasterError): void {
+    // The next connection subscribes again.
+    if (!this.#isConnected || error.mayHaveRun || handlingOf(error.kind) !== 'keep') return;
+    if (isDenial(error)) {
+      this.#deniedAtMs = performance.now();
+      this.warn(`does not allow SUBSCRIBE, so ${POLLING}. ${GRANT_SUBSCRIBE}`);
+    } else {
+      this.#retryTimer ??= new Timer(() => this.#sendSubscribe(), RETRY_REFUSED_AFTER_MS, true);
+    }
+    this.#subscriber?.onSubscriptionChange();
+  }
+
+  #cancelRetry(): void {
+    this.#retryTimer?.clear();
+    this.#retryTimer = null;
   }
 }

@@ -1,34 +1,99 @@
 /**
- * Lets all sockets share one DNS lookup per host name. Node runs lookups on a small thread pool and cannot cancel them.
- * If the resolver hangs, a new lookup for every attempt to reconnect would pile up and exhaust that pool.
+ * Resolves host names for all sockets of this process.
+ *
+ * - Sockets share one lookup per name. Node runs lookups on a small thread pool and cannot cancel them. If the resolver
+ *   hangs, a new lookup for every attempt to reconnect would pile up and exhaust that pool.
+ * - The last answer stands in while the resolver fails or is slow. One timeout replaces a connection, and held locks would
+ *   be lost if no other could be made.
  */
 
-import dns, { type LookupAddress } from 'node:dns';
+import dns, { type LookupAddress, type LookupOptions } from 'node:dns';
 import type { LookupFunction } from 'node:net';
+import { Timer } from '../../time/Timer';
 
-type Callback = Parameters<LookupFunction>[2];
+/**
+ * For how long an answer that came too late for its socket is used without asking again. A slow resolver that answers
+ * differently each time would otherwise end every connection.
+ */
+const LATE_ANSWER_VALID_MS = 1_000;
 
-/** The callbacks of each lookup in flight, by host name and options. */
-const pending = new Map<string, Callback[]>();
+interface Answer {
+  readonly addresses: readonly [LookupAddress, ...LookupAddress[]];
+  /** Until when the resolver need not be asked, on the monotonic clock. */
+  validUntilMs: number;
+}
 
-/** A replacement for `dns.lookup` that joins an identical lookup if one is in flight. */
-export const sharedLookup: LookupFunction = (name, options, callback) => {
-  const lookupKey = `${name} ${options.family} ${options.hints} ${options.all}`;
+type Listener = (result: Answer | NodeJS.ErrnoException) => void;
+
+/** The listeners of each lookup in flight, by host name and options. */
+const pending = new Map<string, Set<Listener>>();
+
+/** The last answer to each lookup, by the same key. */
+const answers = new Map<string, Answer>();
+
+/** The name resolution of one socket. */
+export class SocketLookup {
+  /** Stops waiting for the resolver. It must be called when the socket has closed. */
+  cancel = (): void => {};
+
+  /**
+   * @param waitMs how long to wait for the resolver before using the last answer
+   * @param onMoved called if that answer was used, and the resolver then gives none of its addresses
+   */
+  constructor(
+    private readonly waitMs: number,
+    private readonly onMoved: () => void,
+  ) {}
+
+  /** A replacement for `dns.lookup`. */
+  readonly lookup: LookupFunction = (name, options, callback) => {
+    const lookupKey = `${name} ${options.family} ${options.hints}`;
+    let used: Answer | null = null;
+    const use = (answer: Answer): void => {
+      used = answer;
+      const [{ address, family }] = answer.addresses;
+      if (options.all === true) callback(null, [...answer.addresses]);
+      else callback(null, address, family);
+    };
+    const last = answers.get(lookupKey);
+    if (last !== undefined && performance.now() < last.validUntilMs) return queueMicrotask(() => use(last));
+
+    const timer = last === undefined ? null : new Timer(() => use(last), this.waitMs, true);
+    const listener: Listener = (result) => {
+      timer?.clear();
+      if (used === null) return 'addresses' in result ? use(result) : callback(result, '');
+      if (!('addresses' in result) || haveCommonAddress(used, result)) return;
+      result.validUntilMs = performance.now() + LATE_ANSWER_VALID_MS;
+      this.onMoved();
+    };
+    this.cancel = () => {
+      timer?.clear();
+      pending.get(lookupKey)?.delete(listener);
+    };
+    joinLookup(lookupKey, name, options, listener);
+  };
+}
+
+/** Calls the listener with the resolver's answer. If the resolver fails, it gets the last answer, or else the error. */
+function joinLookup(lookupKey: string, name: string, options: LookupOptions, listener: Listener): void {
   const waiting = pending.get(lookupKey);
-  if (waiting !== undefined) return void waiting.push(callback);
-  const callbacks = [callback];
-  pending.set(lookupKey, callbacks);
-  dns.lookup(
-    name,
-    options,
-    (error: NodeJS.ErrnoException | null, address: string | LookupAddress[], family?: number) => {
-      pending.delete(lookupKey);
-      for (const notify of callbacks) notify(error, address, family);
-    },
-  );
-};
+  if (waiting !== undefined) return void waiting.add(listener);
+  const listeners = new Set([listener]);
+  pending.set(lookupKey, listeners);
+  dns.lookup(name, { ...options, all: true }, (error, addresses) => {
+    pending.delete(lookupKey);
+    if (!error) answers.set(lookupKey, { addresses: addresses as never, validUntilMs: -Infinity });
+    // The name no longer exists, so its address may have been given to another server.
+    else if (error.code === 'ENOTFOUND') answers.delete(lookupKey);
+    for (const notify of listeners) notify(answers.get(lookupKey) ?? (error as NodeJS.ErrnoException));
+  });
+}
 
-/** Whether a lookup of this host name is in flight. */
+function haveCommonAddress(first: Answer, second: Answer): boolean {
+  return first.addresses.some(({ address }) => second.addresses.some((other) => other.address === address));
+}
+
+/** Whether a lookup of this host name is in flight, and there is no earlier answer to stand in for it. */
 export function isLookupPending(name: string): boolean {
-  return [...pending.keys()].some((lookupKey) => lookupKey.startsWith(`${name} `));
+  return [...pending.keys()].some((lookupKey) => lookupKey.startsWith(`${name} `) && !answers.has(lookupKey));
 }

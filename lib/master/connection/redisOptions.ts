@@ -9,7 +9,7 @@ import { isIP } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import type { Redis } from 'ioredis';
 import type { Credentials, MasterEndpoint, TlsSettings } from '../../config/MasterEndpoint';
-import { type BeforeConnect, SocketConnector } from './SocketConnector';
+import { type BeforeConnect, type ConnectorSettings, SocketConnector } from './SocketConnector';
 
 /** The options for masters, Sentinels and cluster nodes alike. ioredis sends only HELLO, AUTH and SELECT by itself. */
 function commonOptions(credentials: Credentials | null, nextDelayMs: () => number) {
@@ -68,11 +68,11 @@ export function applyEndpoint({ options, condition }: Redis, endpoint: MasterEnd
  *
  * @internal
  */
-export function redisOptions(endpoint: MasterEndpoint, nextDelayMs: () => number, prepare: BeforeConnect) {
+export function redisOptions(endpoint: MasterEndpoint, nextDelayMs: () => number, connector: ConnectorSettings) {
   return {
     ...commonOptions(endpoint, nextDelayMs),
     ...targetOptions(endpoint),
-    prepare,
+    ...connector,
     db: endpoint.db,
     // `Deadlines` limits the time to connect. After a stall of this process, the timer of ioredis would fire before the
     // socket is polled, and close a connection that was established in time.
@@ -97,6 +97,7 @@ export function topologyOptions(
 ) {
   return {
     prepare,
+    timeoutMs,
     ...commonOptions(endpoint, nextDelayMs),
     ...targetOptions(endpoint),
     connectTimeout: Math.max(timeoutMs, endpoint.injected?.connectTimeoutMs ?? 0),
@@ -111,6 +112,7 @@ export function topologyOptions(
 function tlsOptions(tls: TlsSettings) {
   return {
     secureContext: tls.secureContext,
+    ...(tls.reload && { reload: tls.reload }),
     ...(tls.servername !== null && serverNameOptions(tls.servername)),
     ...(!tls.rejectUnauthorized && { rejectUnauthorized: false }),
     ...(tls.checkServerIdentity && { checkServerIdentity: tls.checkServerIdentity }),

@@ -1,7 +1,6 @@
 /**
  * Follows masters that are replaced while the lock is open. As long as a master is unavailable in a way that a new
- * address or certificate could fix, the configuration is resolved again with backoff. That queries the discovery
- * service and rereads the certificate files.
+ * address could fix, the discovery service is queried again with backoff.
  */
 
 import type { MasterEndpoint } from '../../config/MasterEndpoint';

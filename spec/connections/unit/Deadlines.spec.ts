@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { spy, useFakeTimers, type SinonFakeTimers, type SinonSpy } from 'sinon';
-import { Deadlines, IDLE_MS } from '../../../lib/master/connection/Deadlines';
+import { Deadlines } from '../../../lib/master/connection/Deadlines';
 
 const TIMEOUT_MS = 100;
 
@@ -42,7 +42,7 @@ describe('Deadlines', () => {
   it('do not expire while overdue replies keep arriving for a batch of commands', async () => {
     const sinceMs = performance.now();
     for (let sent = 0; sent < 3; sent++) deadlines.onSent();
-    deadlines.onFlushed(sinceMs);
+    deadlines.restartSince(sinceMs);
     time.tick(TIMEOUT_MS);
     deadlines.onReply();
     expect(await expirations()).to.equal(0);
@@ -71,7 +71,7 @@ describe('Deadlines', () => {
     deadlines.onSent();
     deadlines.onSent();
     time.tick(TIMEOUT_MS / 4);
-    deadlines.onFlushed(sinceMs);
+    deadlines.restartSince(sinceMs);
     time.tick(TIMEOUT_MS / 4);
     deadlines.onReply();
     expect(await expirations()).to.equal(0);
@@ -82,82 +82,10 @@ describe('Deadlines', () => {
     expect(await expirations()).to.equal(1);
   });
 
-  for (const [previous, tookMs, idleMs] of [
-    ['was answered at once', 0, 10],
-    ['was answered late', 70, 0],
-    ['was answered long ago', 0, 10 * TIMEOUT_MS],
-  ] as const) {
-    it(`start the half-open probe once, after two thirds of the timeout, if the previous command ${previous}`, async () => {
-      const probe = spy();
-      deadlines.onSent();
-      time.tick(tookMs);
-      deadlines.onReply();
-      time.tick(idleMs);
-      deadlines.onSent();
-      deadlines.addProbe(probe);
-      deadlines.onSent();
-      time.tick(66);
-      expect(probe.args).to.deep.equal([]);
-
-      time.tick(1);
-      expect(probe.args).to.deep.equal([[(1 / 3) * TIMEOUT_MS]]);
-      time.tick(33);
-      expect([probe.callCount, await expirations()]).to.deep.equal([1, 1]);
-    });
-  }
-
-  for (const method of ['onReply', 'clear'] as const) {
-    it(`do not apply the probe of one command to the next after ${method}()`, () => {
-      const probe = spy();
-      deadlines.onSent();
-      deadlines.addProbe(probe);
-      deadlines[method]();
-      deadlines.onSent();
-      time.tick(TIMEOUT_MS);
-
-      expect(probe.args).to.deep.equal([]);
-    });
-  }
-
-  it('still count as idle after a freeze, although a reply from before it is read only now', () => {
-    const probe = spy();
-    deadlines.onSent();
-    deadlines.onReply();
-    deadlines.onSent();
-    time.tick(IDLE_MS + 1);
-    expect(deadlines.onSent()).to.equal(true);
-    deadlines.clear();
-
-    deadlines.onSent();
-    deadlines.onSent();
-    deadlines.addProbe(probe);
-    deadlines.onReply();
-    time.tick(TIMEOUT_MS - 1);
-    expect(probe.callCount).to.equal(1);
-  });
-
-  for (const [minMs, startMs] of [
-    [2, 55],
-    [10, 34],
-    [30, 60],
-  ] as const) {
-    it(`start the half-open probe after ${startMs} ms if a round trip takes ${minMs} ms`, () => {
-      const probe = spy();
-      deadlines = new Deadlines(TIMEOUT_MS, onExpired, false, { minMs });
-      deadlines.onSent();
-      deadlines.addProbe(probe);
-      time.tick(startMs - 1);
-      expect(probe.callCount).to.equal(0);
-
-      time.tick(2);
-      expect(probe.callCount).to.equal(1);
-    });
-  }
-
   it('ignore a command that is written after its connection has closed', () => {
     deadlines.onSent();
     deadlines.clear();
-    deadlines.onFlushed(0);
+    deadlines.restartSince(0);
     expect(deadlines.inFlight).to.equal(0);
   });
 
@@ -382,17 +310,18 @@ describe('Deadlines', () => {
     expect(await expirations()).to.equal(1);
   });
 
-  it('consider a connection idle if it has worked and nothing has been sent for a while', () => {
-    const wasIdleAfter = (ms: number): boolean => {
-      time.tick(ms);
-      return deadlines.onSent();
-    };
-    expect(wasIdleAfter(IDLE_MS + 1), 'before the first reply').to.equal(false);
+  for (const [restMs, hasRested] of [
+    [TIMEOUT_MS, false],
+    [TIMEOUT_MS + 1, true],
+  ] as const) {
+    it(`report ${hasRested ? 'a' : 'no'} rest if nothing was sent for ${restMs} ms before the command`, async () => {
+      deadlines.onSent();
+      deadlines.onReply();
+      time.tick(restMs);
+      deadlines.onSent();
+      time.tick(TIMEOUT_MS);
 
-    deadlines.onReply();
-    expect([wasIdleAfter(0), wasIdleAfter(IDLE_MS + 1), wasIdleAfter(0)]).to.eql([false, true, false]);
-
-    deadlines.clear();
-    expect(wasIdleAfter(IDLE_MS + 1), 'on a new connection').to.equal(false);
-  });
+      expect([await expirations(), onExpired.firstCall.args[0]]).to.eql([1, hasRested]);
+    });
+  }
 });

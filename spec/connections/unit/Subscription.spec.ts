@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import type { Connection } from '../../../lib/master/connection/Connection';
 import { Subscription } from '../../../lib/master/connection/Subscription';
-import { MasterError } from '../../../lib/master/errors';
+import { fromErrorReply, MasterError } from '../../../lib/master/errors';
 
 /** A connection that records the channels that it subscribes to, and can be made to fail. */
 class FakeConnection {
@@ -29,7 +29,7 @@ describe('A subscription', () => {
   let warnings: string[];
 
   beforeEach(() => {
-    time = useFakeTimers({ toFake: ['performance'] });
+    time = useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
     connection = new FakeConnection();
     events = [];
     warnings = [];
@@ -98,6 +98,31 @@ describe('A subscription', () => {
     await nextTick();
     expect(subscription.isSubscribed).to.equal(true);
     expect(warnings, 'one for each denial').to.have.length(2);
+  });
+
+  for (const reply of ['OOM command not allowed', 'BUSY Redis is busy running a script']) {
+    it(`is repeated without a warning until the server no longer replies "${reply}"`, async () => {
+      connection.error = fromErrorReply('m:1', new Error(reply));
+      subscription.onConnected();
+      subscribe();
+      await time.tickAsync(1_000);
+      expect([connection.sent.length, subscription.isSubscribed]).to.eql([2, false]);
+
+      connection.error = null;
+      await time.tickAsync(10_000);
+      expect([connection.sent.length, events.at(-1), warnings]).to.eql([3, 'subscribed', []]);
+    });
+  }
+
+  it('leaves no timer behind if it is closed after a refusal', async () => {
+    connection.error = fromErrorReply('m:1', new Error('OOM command not allowed'));
+    subscription.onConnected();
+    subscribe();
+    await nextTick();
+    expect(time.countTimers()).to.equal(1);
+
+    subscription.close();
+    expect(time.countTimers()).to.equal(0);
   });
 
   it('causes no warning when the connection breaks, and is sent on the next one', async () => {

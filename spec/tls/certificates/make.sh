@@ -48,6 +48,10 @@ signed server 'subjectAltName=IP:127.0.0.1,DNS:localhost'
 signed named 'subjectAltName=DNS:master.test'
 signed client 'subjectAltName=DNS:client.test'
 
+# A client certificate that a server can trust without trusting the one above.
+key renewed
+certify renewed renewed 'basicConstraints=critical,CA:TRUE' -selfsign -keyfile renewed.key -out renewed.crt
+
 # A key that is too short for TLS.
 openssl genrsa -out weak.key 512
 certify weak weak 'subjectAltName=DNS:client.test' -cert authority.crt -keyfile "$work/authority.key" -out weak.crt

@@ -1,0 +1,41 @@
+import { expect } from 'chai';
+import { useFakeTimers, type SinonFakeTimers } from 'sinon';
+import { MasterError } from '../../../lib/master/errors';
+import type { Master } from '../../../lib/master/Master';
+import { nonVotingState, type MasterState } from '../../../lib/master/MasterState';
+import { StallGuard } from '../../../lib/quorum/StallGuard';
+
+const TIMEOUT_MS = 500;
+
+describe('After a long stall in which a connection has died, acquires', () => {
+  let time: SinonFakeTimers;
+  let master: { state: MasterState };
+  let guard: StallGuard;
+
+  beforeEach(() => {
+    time = useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
+    const revokeAdmission = (error: MasterError): void => void (master.state = nonVotingState(error, true));
+    const fake = { state: { kind: 'ready' } as const, revokeAdmission };
+    master = fake;
+    let hasStalled = true;
+    guard = new StallGuard([master as Master], TIMEOUT_MS, () => hasStalled);
+    guard.detectStall();
+    hasStalled = false;
+    time.tick(TIMEOUT_MS);
+    master.state = nonVotingState(new MasterError('m:1', 'unreachable', 'no answer'), true);
+  });
+  afterEach(() => time.restore());
+
+  it('count only once the master has replied on its next connection', () => {
+    expect(guard.isUpToDate()).to.equal(false);
+    master.state = { kind: 'ready' };
+    expect(guard.isUpToDate()).to.equal(true);
+  });
+
+  it('count without the master once its next connection has had a timeout too', () => {
+    time.tick(TIMEOUT_MS - 1);
+    expect(guard.isUpToDate()).to.equal(false);
+    time.tick(1);
+    expect(guard.isUpToDate()).to.equal(true);
+  });
+});
