@@ -44,8 +44,8 @@ export async function openSession(request: OpenRequest): Promise<Session> {
     const resolving = resolveMasters(context, config, references, signal, warn);
     const endpoints = await withTimeout(resolving, Infinity, signal, Error);
     warn(memoryWarning(endpoints));
-    // Discovery, a credential store or a certificate file may give other results later, so those are resolved again.
-    const mayChange = config.connections.some(({ endpoint, tls }) => endpoint === null || tls !== null);
+    // Discovery may give other results later, so those connections are resolved again.
+    const mayChange = config.connections.some(({ endpoint }) => endpoint === null);
     const resolve = mayChange ? (ended: AbortSignal) => resolveMasters(context, config, references, ended) : null;
     const size = quorumSize(config.options, endpoints.length);
     const masterSet = new MasterSet(endpoints, size, config.options, observer, resolve, request.isOnlyLooking);
