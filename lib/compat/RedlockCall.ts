@@ -21,6 +21,7 @@ import type { Lease } from '../lease/Lease';
 import { traceWait } from '../observe/telemetry';
 import { EXCLUSIVE } from '../protocol/lockKinds';
 import { lockNoQuorumError, toMasterReport } from '../quorum/noQuorum';
+import { isOutageError } from '../quorum/openErrors';
 import { QuorumLock, type AttemptResult } from '../quorum/QuorumLock';
 import { withRoundCapacity } from '../quorum/RoundLimiter';
 import { sleep } from '../time/sleep';
@@ -274,7 +275,7 @@ export class RedlockCall {
     const lock = this.currentLock();
     const opening = Promise.resolve(lock[SESSION_FOR_CALL](null, null));
     opening.catch((reason: unknown) => {
-      if (isLockError(reason, 'NO_QUORUM')) openFailures.set(lock, { reason, atMs: performance.now() });
+      if (isOutageError(reason)) openFailures.set(lock, { reason, atMs: performance.now() });
     });
     const failure = openFailures.get(lock);
     if (failure === undefined || lock.isOpen() || performance.now() - failure.atMs > FAIL_FAST_MS) return opening;
@@ -289,7 +290,7 @@ export class RedlockCall {
       try {
         return await this.stalls.run(operation);
       } catch (error) {
-        const isTransient = isLockError(error, 'NO_QUORUM') || isPlainKeyError(error);
+        const isTransient = isOutageError(error) || isPlainKeyError(error);
         if (!isTransient || performance.now() >= deadlineMs) throw error;
       }
       await sleep(retryTimeoutMs);

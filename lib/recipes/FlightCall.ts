@@ -21,6 +21,7 @@ import { closedError } from '../contract/errors';
 import { quoteKey } from '../contract/printable';
 import type { Lease } from '../lease/Lease';
 import { traceWait } from '../observe/telemetry';
+import { isOutageError } from '../quorum/openErrors';
 import { onAbort } from '../time/onAbort';
 import { sleep } from '../time/sleep';
 import type { Stopwatch } from '../time/Stopwatch';
@@ -188,7 +189,7 @@ export class FlightCall<T> {
     // The value may have been stored although no release was seen, for example during an outage of the masters.
     const cached = this.#hasWaited ? await this.#readCache() : null;
     if (cached !== null) return cached;
-    if (isLockError(error, 'NO_QUORUM')) return { kind: 'no-quorum', error };
+    if (isOutageError(error)) return { kind: 'no-quorum', error };
     // A drain refuses this call, but may serve a follower that a holder is waiting for.
     if (isLockError(error, 'NOT_OPENED'))
       return { kind: 'gave-up', error: this.#beganBeforeClose ? closedError(context) : error };

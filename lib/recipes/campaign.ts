@@ -7,6 +7,7 @@ import { isLockError } from '../contract/ErrorCode';
 import { lockLostError } from '../contract/errors';
 import type { Lease } from '../lease/Lease';
 import { abortOnRead } from '../lease/leaseSignal';
+import { isOutageError } from '../quorum/openErrors';
 import { onAbort } from '../time/onAbort';
 import { MAX_TIMER_MS, Timer } from '../time/Timer';
 import { WakeableTimer } from '../time/WakeableTimer';
@@ -75,7 +76,7 @@ export async function campaign<Held extends Lease>(
       if (wasClosedAtStart && isLockError(error, 'NOT_OPENED')) throw error;
       // LOCK_LOST before `lead` was called comes from a lost lease in `within`, and would come again on every try.
       const isTransient =
-        isLockError(error, 'NO_QUORUM', 'LOCK_TIMEOUT') || (hasLed && isLockError(error, 'LOCK_LOST'));
+        isOutageError(error) || isLockError(error, 'LOCK_TIMEOUT') || (hasLed && isLockError(error, 'LOCK_LOST'));
       if (!stop.aborted && !isTransient) throw error;
       await new WakeableTimer().sleep(performance.now() + RETRY_DELAY_MS, stop);
     }
