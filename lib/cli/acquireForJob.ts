@@ -4,8 +4,9 @@ import { isatty } from 'node:tty';
 import { alreadyRunError } from '../contract/errors';
 import { quoteKey } from '../contract/printable';
 import { RUN_MARKER_SUFFIX } from '../protocol/constants';
+import { isOutageError } from '../quorum/openErrors';
 import { MAX_OUTAGE_MS, type RunMarker } from '../recipes/RunMarker';
-import { isLockError, type Lease, type Locker, type RedisLock } from '..';
+import type { Lease, Locker, RedisLock } from '..';
 import type { RunRequest } from './commandLine';
 import { heldBy } from './format';
 import { log } from './log';
@@ -100,7 +101,7 @@ async function acquireLock(lock: RedisLock, request: RunRequest, timeout: number
         void reportHolders(lock, request, waitEnded.signal);
         return await lockerFor(lock, request).acquire({ timeout, signal });
       } catch (error) {
-        if (signal.aborted || !isLockError(error, 'NO_QUORUM') || performance.now() > outageDeadlineMs) throw error;
+        if (signal.aborted || !isOutageError(error) || performance.now() > outageDeadlineMs) throw error;
       } finally {
         waitEnded.abort();
       }

@@ -5,6 +5,7 @@ import { normalizeOptionsArgument, warnOfTrailingSignal } from '../api/optionsAr
 import { checkDuration, MIN_TTL_MS } from '../contract/argumentChecks';
 import { ErrorCode, isLockError } from '../contract/ErrorCode';
 import type { Lease } from '../lease/Lease';
+import { isOutageError } from '../quorum/openErrors';
 import { WakeableTimer } from '../time/WakeableTimer';
 import { checkMutexAndCallback } from './checkMutexAndCallback';
 import { MAX_OUTAGE_MS, OUTAGE_RETRY_MS, RunMarker } from './RunMarker';
@@ -87,7 +88,7 @@ export async function oncePer<T, Held extends Lease>(
       return await patientMutex.withLock(runUnlessDone, { timeout });
     } catch (error) {
       // Once the job has started, these codes come from the job's own calls.
-      if (hasStarted || !isLockError(error, 'LOCK_TIMEOUT', 'NO_QUORUM')) throw error;
+      if (hasStarted || !(isLockError(error, 'LOCK_TIMEOUT') || isOutageError(error))) throw error;
       if (isLockError(error, 'LOCK_TIMEOUT')) {
         if (!isRetried || marker.remainingWaitMs() === 0) return null;
         lastQuorumMs = performance.now();
