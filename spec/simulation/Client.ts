@@ -85,8 +85,8 @@ export class Client {
     const ownKeys = request.keys.map((key) => this.application.keyHead + key);
     const keys = request.keys.map((key) => this.fullKey(key));
     const name = `acquire ${keys.join()} for ${ttlMs} ms, timeout ${timeoutMs} ms`;
-    // A fencing token may need two more round trips.
-    const maxMs = timeoutMs + (isFenced ? 5 : 3) * NODE_TIMEOUT_MS;
+    // The round and its rollback may each take two timeouts, and a fencing token may need two more round trips.
+    const maxMs = timeoutMs + (isFenced ? 7 : 5) * NODE_TIMEOUT_MS;
     const requestedMs = this.environment.nowMs;
     const acquire = async ({ cancel: { signal } }: PendingCall): Promise<void> => {
       const sharing = { shared: lockKind === 'reader', places: typeof lockKind === 'number' ? lockKind : null };
