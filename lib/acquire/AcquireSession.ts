@@ -4,7 +4,6 @@ import type { Lease } from '../lease/Lease';
 import type { LeasePolicy } from '../lease/LeasePolicy';
 import type { Observer } from '../observe/Observer';
 import type { MasterSet } from '../quorum/MasterSet';
-import type { MasterReport } from '../quorum/noQuorum';
 import type { Grant } from '../quorum/QuorumLock';
 import type { RoundLimiter } from '../quorum/RoundLimiter';
 import type { LocalWaiter } from './LocalQueue';
@@ -33,13 +32,4 @@ export interface AcquireSession {
     waiter: LocalWaiter | null,
     policy: LeasePolicy,
   ): Lease;
-  /** Emits the `failed` event, and returns the NO_QUORUM error for the caller to throw. */
-  reportNoQuorum(
-    context: ContextLike,
-    operation: 'acquire',
-    keys: readonly string[],
-    masters: readonly MasterReport[],
-    startedMs: number,
-    reason?: string,
-  ): Error;
 }

@@ -14,6 +14,7 @@ import type { Lifecycle } from './Lifecycle';
 import type { Lock } from './Lock';
 import { buildAcquireRequest } from './acquireRequest';
 import { parseLockKind, checkOptions } from './checkOptions';
+import { reportingFailure } from './failures';
 import { CLOSING, LIFECYCLE, SESSION_FOR_CALL } from './internalMembers';
 import type { Fencing, LeaseFor, LockerOptions, LockKeys, MutexOptions, TryLockerOptions } from './options';
 import { normalizeOptionsArgument, warnOfTrailingSignal } from './optionsArgument';
@@ -192,13 +193,17 @@ export class Locker<Held extends Lease = Lease> {
   #withRequest<T>(options: LockerOptions, step: AcquireStep<T>): T | Promise<T> {
     const lifecycle = this.#lock[LIFECYCLE];
     const run = (request: AcquireRequest): T | Promise<T> => step(lifecycle, this.#target.reentryPolicy, request);
-    const { keys, kind, ignoresRetries } = this.#target;
-    return traceWait({ keys, kind, expectsTimeout: ignoresRetries }, () => {
-      const session = lifecycle.openOrDrainingSession;
-      return session === null
-        ? this.#requestAfterOpening(options).then(run)
-        : run(this.#buildRequest(session, options));
-    });
+    const { keys, kind, ignoresRetries, isRunMarker } = this.#target;
+    const wait = (): T | Promise<T> =>
+      traceWait({ keys, kind, expectsTimeout: ignoresRetries }, () => {
+        const session = lifecycle.openOrDrainingSession;
+        return session === null
+          ? this.#requestAfterOpening(options).then(run)
+          : run(this.#buildRequest(session, options));
+      });
+    // A recipe may try again, so it reports its own failure when it gives up.
+    const isStepOfRecipe = ignoresRetries === true || isRunMarker === true;
+    return isStepOfRecipe ? wait() : reportingFailure(this.#lock, 'acquire', options.context, wait);
   }
 
   async #requestAfterOpening(options: LockerOptions): Promise<AcquireRequest> {

@@ -11,6 +11,7 @@ import { Lock, type ILock } from './Lock';
 import { createMutex, createSemaphore, type Locker } from './Locker';
 import { buildAcquireRequest, buildLeasePolicy } from './acquireRequest';
 import { checkOptions } from './checkOptions';
+import { reportingFailure } from './failures';
 import { LIFECYCLE, SESSION_FOR_CALL } from './internalMembers';
 import type {
   AdoptOptions,
@@ -176,7 +177,7 @@ export class RedisLock extends Lock implements ILock {
     checkArgumentOrder(context, key, 'releaseLock');
     checkKeys(context, key);
     const session = this[LIFECYCLE].openOrDrainingSession ?? this[LIFECYCLE].requireSession(context);
-    await session.releaseByKey(context, key);
+    await reportingFailure(this, 'release', context, () => session.releaseByKey(context, key));
   }
 
   /**
@@ -222,7 +223,9 @@ export class RedisLock extends Lock implements ILock {
     checkOptions(context, given, 'tryAcquireLease');
     const once = { timeout: 0, ...given };
     const request = buildAcquireRequest(context, checkKeys(context, keys), ttl, once);
-    return traceWait(request, () => tryAcquire(this[LIFECYCLE], 'wait', request));
+    return reportingFailure(this, 'acquire', context, () =>
+      traceWait(request, () => tryAcquire(this[LIFECYCLE], 'wait', request)),
+    );
   }
 
   /**
@@ -261,7 +264,9 @@ export class RedisLock extends Lock implements ILock {
     const given = normalizeOptionsArgument(this, options ?? {}, 'acquireLease');
     checkOptions(context, given, 'acquireLease');
     const request = buildAcquireRequest(context, checkKeys(context, keys), ttl, given);
-    return traceWait(request, () => acquire(this[LIFECYCLE], 'wait', request));
+    return reportingFailure(this, 'acquire', context, () =>
+      traceWait(request, () => acquire(this[LIFECYCLE], 'wait', request)),
+    );
   }
 
   /**
@@ -362,8 +367,12 @@ export class RedisLock extends Lock implements ILock {
     const given = normalizeOptionsArgument(this, options, 'adoptLease');
     checkOptions(context, given, 'adoptLease');
     const checked = checkHandover(context, handedOver);
-    const session = hasContext ? this[LIFECYCLE].requireSession(context) : await this[SESSION_FOR_CALL](context, null);
-    checkReservedNames(context, checked.keys, session.options);
-    return session.adoptions.adopt(context, checked, buildLeasePolicy(given, checked.ttl));
+    return reportingFailure(this, 'acquire', context, async () => {
+      const session = hasContext
+        ? this[LIFECYCLE].requireSession(context)
+        : await this[SESSION_FOR_CALL](context, null);
+      checkReservedNames(context, checked.keys, session.options);
+      return await session.adoptions.adopt(context, checked, buildLeasePolicy(given, checked.ttl));
+    });
   }
 }

@@ -10,7 +10,7 @@ import { kindOf, MAX_PERMITS, permitKey, permitNumberOf } from '../protocol/lock
 import { type KeyReading, readKey } from '../protocol/readKey';
 import { readLocks } from '../protocol/readLocks';
 import { parseOwner, SECRET_LENGTH } from '../protocol/token';
-import { describeMasterError, toMasterReport } from '../quorum/noQuorum';
+import { describeMasterError, lockNoQuorumError, toMasterReport } from '../quorum/noQuorum';
 import type { Session } from './Session';
 
 /** A holder of a lock, as recorded on the masters. */
@@ -144,12 +144,11 @@ export async function inspectKey(session: Session, key: string, permitCount = MA
 export async function listLocks(session: Session, context: ContextLike, pattern: string): Promise<readonly LockInfo[]> {
   const { masters } = session.masterSet;
   const prefix = session.options.keyPrefix;
-  const startedMs = performance.now();
   const found = new Set<string>();
   const scans = await Promise.allSettled(
     masters.map((master) => scanLocks(master, escapeGlob(prefix) + pattern, found)),
   );
-  requireQuorum(session, context, pattern, errorsOf(scans), startedMs);
+  requireQuorum(session, context, pattern, errorsOf(scans));
   const keys = [...found].map((name) => name.slice(prefix.length));
   const infos: LockInfo[] = [];
   while (keys.length > 0 && infos.length <= MAX_LISTED_KEYS) {
@@ -174,14 +173,13 @@ export async function forceRelease(
   context: ContextLike,
   key: string,
 ): Promise<readonly LockHolder[]> {
-  const startedMs = performance.now();
   const readings = await readFromAll(session, key, MAX_PERMITS);
-  requireQuorum(session, context, key, errorsOf(readings), startedMs);
+  requireQuorum(session, context, key, errorsOf(readings));
   const heldKeys = findHeldKeys(session, key, readings);
   const released: (readonly LockHolder[])[] = [];
   for (let first = 0; first < heldKeys.length; first += BATCH_SIZE) {
     const batch = heldKeys.slice(first, first + BATCH_SIZE);
-    released.push(...(await Promise.all(batch.map((heldKey) => releaseKey(session, context, heldKey, startedMs)))));
+    released.push(...(await Promise.all(batch.map((heldKey) => releaseKey(session, context, heldKey)))));
   }
   return released.flat();
 }
@@ -194,7 +192,6 @@ async function releaseKey(
   session: Session,
   context: ContextLike,
   { key, holders: held, isHeld }: HeldKey,
-  startedMs: number,
 ): Promise<readonly LockHolder[]> {
   const { rounds, masters } = session.masterSet;
   const holders = held.slice(0, 1).every(isReader) ? held.filter(isReader) : held.slice(0, 1);
@@ -211,7 +208,7 @@ async function releaseKey(
   const revokeForMs = masters.length > 1 ? longestTtlMs + REVOCATION_MARGIN_MS : undefined;
   const { verdict, votes } = await rounds.release(quorumLock, 'none', null, revokeForMs);
   if (verdict === 'no-quorum') {
-    throw session.reportNoQuorum(context, 'release', [key], votes.masterVotes.map(toMasterReport), startedMs);
+    throw lockNoQuorumError(context, 'release', [key], session.masterSet, votes.masterVotes.map(toMasterReport));
   }
   // The holder released the lock between the read and the release, and it may have a new holder by now.
   if (isHeld && verdict === 'taken') return [];
@@ -290,13 +287,7 @@ function mergeHolders(replies: readonly Pick<KeyReading, 'master' | 'tokens'>[])
 }
 
 /** Every held lock is on at least one master of any quorum. With fewer replies one could be missed, so throw NO_QUORUM. */
-function requireQuorum(
-  session: Session,
-  context: ContextLike,
-  key: string,
-  errors: readonly MasterError[],
-  startedMs: number,
-): void {
+function requireQuorum(session: Session, context: ContextLike, key: string, errors: readonly MasterError[]): void {
   const { masters, quorum } = session.masterSet;
   if (masters.length - errors.length >= quorum) return;
   const reports = masters.map(({ address }) => {
@@ -308,7 +299,7 @@ function requireQuorum(
       couldVote: error === null,
     };
   });
-  throw session.reportNoQuorum(context, 'inspect', [key], reports, startedMs);
+  throw lockNoQuorumError(context, 'inspect', [key], session.masterSet, reports);
 }
 
 function errorsOf(settled: readonly PromiseSettledResult<unknown>[]): readonly MasterError[] {

@@ -9,3 +9,4 @@ export const LIFECYCLE = Symbol('lifecycle');
 export const SESSION_FOR_CALL = Symbol('sessionForCall');
 export const OPTIONS = Symbol('options');
 export const CLOSING = Symbol('closing');
+export const OBSERVER = Symbol('observer');

@@ -10,6 +10,7 @@ import { memoryWarning } from '../memory/MemoryConnection';
 import { Observer } from '../observe/Observer';
 import { MasterSet, type OpenProgress } from '../quorum/MasterSet';
 import { withTimeout } from '../time/sleep';
+import { markOpenError } from './failures';
 import { countInstance } from './instanceWarning';
 import { Session } from './Session';
 import { masterStatus, NOT_OPEN_STATUS, type LockStatus } from './status';
@@ -33,7 +34,6 @@ interface OpenRequest {
  */
 export async function openSession(request: OpenRequest): Promise<Session> {
   const { context, config, references, signal, onNoQuorum, shouldContinue } = request;
-  const startedMs = performance.now();
   const observer = new Observer(references, config.name, config.observers());
   const warn = (message: string | null): void => {
     if (message !== null) observer.emit({ kind: 'warning', context, message });
@@ -66,8 +66,7 @@ export async function openSession(request: OpenRequest): Promise<Session> {
   } catch (error) {
     const traceId = traceIdOf(context);
     if (isException(error) && !error.trace_id && traceId) error.withTraceId(traceId);
-    const tookMs = performance.now() - startedMs;
-    observer.emit({ kind: 'failed', context, operation: 'open', error: error as Error, tookMs });
+    if (!signal.aborted) markOpenError(error);
     throw error;
   }
 }

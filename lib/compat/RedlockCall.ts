@@ -9,6 +9,7 @@
 import { AcquireLoop } from '../acquire/AcquireLoop';
 import type { RetryOptions } from '../acquire/RetrySchedule';
 import { buildAcquireRequest, checkRequest, buildLeasePolicy } from '../api/acquireRequest';
+import { reportingFailure } from '../api/failures';
 import { CLOSING, SESSION_FOR_CALL } from '../api/internalMembers';
 import type { RedisLock } from '../api/RedisLock';
 import type { Session } from '../api/Session';
@@ -85,7 +86,9 @@ export class RedlockCall {
   }
 
   acquire(ttlMs: number): Promise<HeldResources | null> {
-    return this.#run(async () => traceWait({ keys: this.#keys, kind: EXCLUSIVE }, () => this.#acquire(ttlMs)));
+    const wait = async (): Promise<HeldResources | null> =>
+      await traceWait({ keys: this.#keys, kind: EXCLUSIVE }, () => this.#acquire(ttlMs));
+    return this.#run(() => reportingFailure(this.currentLock(), 'acquire', null, wait));
   }
 
   /** @returns null if the retries ran out */
@@ -219,13 +222,16 @@ export class RedlockCall {
       // A release whose reply was lost may have deleted the key, so a retry that finds nothing counts as a success. That does
       // not apply to a lock that had already expired: `using` relies on the failed release to report that its lock was lost.
       let mayHaveReleased = kind === 'unconfirmed';
-      const wasHeld = await this.#retryWhileUnavailable(async () => {
+      const release = async (): Promise<boolean> => {
         const session = await this.#openSession();
         return this.#releaseByValue(session, value, isForeign).catch((error: unknown) => {
           mayHaveReleased ||= isValidForeign;
           throw error;
         });
-      });
+      };
+      const wasHeld = await reportingFailure(this.currentLock(), 'release', null, () =>
+        this.#retryWhileUnavailable(release),
+      );
       return wasHeld || mayHaveReleased || null;
     });
   }

@@ -61,7 +61,7 @@ export type LockEvent =
   | (LockFields & { readonly kind: 'acquired'; readonly tookMs: number; readonly waitedMs: number })
   /** Another client holds the lock. Contention is normal, so it is counted but not logged. */
   | (LockFields & { readonly kind: 'refused' })
-  /** The wait ended while another client still held the lock. */
+  /** A call has ended with LOCK_TIMEOUT. Several keys are joined by commas. */
   | (LockFields & { readonly kind: 'timed-out'; readonly waitedMs: number })
   | {
       readonly kind: 'failed';
@@ -84,6 +84,9 @@ export type LockEvent =
   /** A lock was released too late: it had expired, or another client had already acquired it. */
   | (LockFields & { readonly kind: 'gone'; readonly how: 'expired' | 'taken' })
   | { readonly kind: 'gauges'; readonly gauges: Gauges; readonly isFinal: boolean };
+
+/** What a failed call was doing. */
+export type Operation = Extract<LockEvent, { kind: 'failed' }>['operation'];
 
 /** Receives events. It may return a promise, whose rejection is ignored. */
 export type EventSink = (event: LockEvent) => unknown;

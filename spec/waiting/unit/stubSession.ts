@@ -51,7 +51,6 @@ export function stubSession(
     isDraining: false,
     redisKeys: (keys) => keys,
     warnAboutTtl: () => {},
-    reportNoQuorum: () => new Error('no quorum'),
     createLease: (_context, _keys, _grant, waiter) => {
       const lease = new FakeLease(Infinity);
       waiter?.onAcquired(lease);

@@ -1,0 +1,59 @@
+/**
+ * Counts and logs the public calls that fail or time out. Nothing below the public call does so, because an error there may
+ * still be retried, as by `oncePer`, or be shared by many calls, as that of an attempt to open is.
+ */
+import type { ContextLike } from '../contract/Context';
+import { isLockError } from '../contract/ErrorCode';
+import type { Operation } from '../observe/LockEvent';
+import { OBSERVER } from './internalMembers';
+import type { Lock } from './Lock';
+
+/** Discovery and credential stores throw errors of their own, so an error's code does not show that an opening failed. */
+const openErrors = new WeakSet<object>();
+
+/** Makes each call that ends with this error count as failed. */
+export function markOpenError(error: unknown): void {
+  if (typeof error === 'object' && error !== null) openErrors.add(error);
+}
+
+/**
+ * Reports the error with which a public call ends. A cancelled call, or one with invalid arguments, says nothing about the
+ * health of locking, and is not reported.
+ *
+ * @param error must not come from the application's callback, whose own lock calls have been reported already
+ * @param startedMs when the call began, on the monotonic clock
+ */
+export function reportFailure(
+  lock: Lock,
+  operation: Operation,
+  context: ContextLike,
+  error: unknown,
+  startedMs: number,
+): void {
+  const tookMs = performance.now() - startedMs;
+  if (openErrors.has(error as object)) {
+    lock[OBSERVER].emit({ kind: 'failed', context, operation: 'open', error: error as Error, tookMs });
+  } else if (isLockError(error, 'NO_QUORUM')) {
+    lock[OBSERVER].emit({ kind: 'failed', context, operation, error, tookMs });
+  } else if (isLockError(error, 'LOCK_TIMEOUT')) {
+    // The reason of a caller's signal may have this code without any details.
+    const key = String((error.details as { readonly key?: unknown } | undefined)?.key);
+    lock[OBSERVER].emit({ kind: 'timed-out', context, key, waitedMs: tookMs });
+  }
+}
+
+/** Runs the part of a public call that talks to the masters, and passes its error to {@link reportFailure}. */
+export async function reportingFailure<T>(
+  lock: Lock,
+  operation: Operation,
+  context: ContextLike,
+  call: () => T | Promise<T>,
+): Promise<T> {
+  const startedMs = performance.now();
+  try {
+    return await call();
+  } catch (error) {
+    reportFailure(lock, operation, context, error, startedMs);
+    throw error;
+  }
+}
