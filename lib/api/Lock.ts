@@ -9,8 +9,9 @@ import type { ContextLike } from '../contract/Context';
 import type { IReferences } from '../contract/References';
 import { startCounters } from '../observe/metrics';
 import { Observer } from '../observe/Observer';
+import { reportingFailure } from './failures';
 import { forceRelease, inspectKey, listLocks, type LockHolder, type LockInfo } from './inspection';
-import { CLOSING, LIFECYCLE, OPTIONS, SESSION_FOR_CALL } from './internalMembers';
+import { CLOSING, LIFECYCLE, OBSERVER, OPTIONS, SESSION_FOR_CALL } from './internalMembers';
 import { Lifecycle } from './Lifecycle';
 import { parseCloseOptions } from './checkOptions';
 import type { CloseOptions } from './options';
@@ -53,11 +54,13 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
   readonly #lifecycle = new Lifecycle({
     config: () => this.#config,
     references: () => this.#references,
-    open: (context) => this.open(context),
+    open: (context) => this.#openOnDemand(context),
     warn: (message) => this.#log(message),
   });
   /** The warnings about misused calls that were logged. A call in a loop would otherwise flood the log. */
   readonly #warnings = new Set<string>();
+  /** Whether the next `open` is the library's own. It is not a public call, so its failure does not count. */
+  #isOpeningOnDemand = false;
 
   /**
    * Creates the lock without connecting to Redis.
@@ -88,6 +91,12 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
   /** @internal The options of the session, or those that the next `open` will use. */
   get [OPTIONS](): LockOptions {
     return (this.#lifecycle.openOrDrainingSession ?? this.#config).options;
+  }
+
+  /** @internal The observer of the session, or one like that of the next `open`. */
+  get [OBSERVER](): Observer {
+    const session = this.#lifecycle.openOrDrainingSession;
+    return session?.observer ?? new Observer(this.#references, this.#config.name, this.#config.observers());
   }
 
   /** @internal Fires as soon as `close` is called, before any drain. */
@@ -144,7 +153,19 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
   async open(context: ContextLike = null, ...extraArguments: readonly unknown[]): Promise<void> {
     rejectMisplacedSettings([context, ...extraArguments], 'open');
     warnOfIgnoredContext(this, context, 'open');
-    await this.#lifecycle.open(context);
+    const isOnDemand = this.#isOpeningOnDemand;
+    this.#isOpeningOnDemand = false;
+    const open = (): Promise<void> => this.#lifecycle.open(context);
+    await (isOnDemand ? open() : reportingFailure(this, 'open', context, open));
+  }
+
+  async #openOnDemand(context: ContextLike): Promise<void> {
+    this.#isOpeningOnDemand = true;
+    try {
+      await this.open(context);
+    } finally {
+      this.#isOpeningOnDemand = false;
+    }
   }
 
   /** @internal */
@@ -155,11 +176,7 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
   }
 
   #log(message: string): void {
-    new Observer(this.#references, this.#config.name, this.#config.observers()).emit({
-      kind: 'warning',
-      context: null,
-      message,
-    });
+    this[OBSERVER].emit({ kind: 'warning', context: null, message });
   }
 
   /**
@@ -191,7 +208,7 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
    */
   async inspect(...args: [key: string] | [context: ContextLike, key: string]): Promise<LockInfo> {
     const { context, key } = parseKeyArguments(args);
-    return inspectKey(await this[SESSION_FOR_CALL](context, null), key);
+    return this.#withSession('inspect', context, (session) => inspectKey(session, key));
   }
 
   /**
@@ -210,7 +227,7 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
       | [context: ContextLike, pattern?: string | undefined]
   ): Promise<readonly LockInfo[]> {
     const { context, pattern } = parseListArguments(args);
-    return listLocks(await this[SESSION_FOR_CALL](context, null), context, pattern);
+    return this.#withSession('inspect', context, (session) => listLocks(session, context, pattern));
   }
 
   /**
@@ -225,9 +242,18 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
    */
   async forceRelease(...args: [key: string] | [context: ContextLike, key: string]): Promise<readonly LockHolder[]> {
     const { context, key } = parseKeyArguments(args);
-    const session = await this[SESSION_FOR_CALL](context, null);
-    checkReservedNames(context, [key], session.options);
-    return forceRelease(session, context, key);
+    return this.#withSession('release', context, (session) => {
+      checkReservedNames(context, [key], session.options);
+      return forceRelease(session, context, key);
+    });
+  }
+
+  #withSession<T>(
+    operation: 'inspect' | 'release',
+    context: ContextLike,
+    work: (session: Session) => Promise<T>,
+  ): Promise<T> {
+    return reportingFailure(this, operation, context, async () => work(await this[SESSION_FOR_CALL](context, null)));
   }
 
   /** Closes the lock at the end of an `await using` block. */
