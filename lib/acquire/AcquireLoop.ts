@@ -21,7 +21,7 @@
  */
 import type { Lease } from '../lease/Lease';
 import { ACQUIRE_CHANNEL } from '../observe/tracing';
-import { toMasterReport } from '../quorum/noQuorum';
+import { lockNoQuorumError, toMasterReport } from '../quorum/noQuorum';
 import { OutageLimit } from '../quorum/Outage';
 import type { FailedAttempt } from '../quorum/QuorumLock';
 import type { AcquireRequest } from './AcquireRequest';
@@ -239,14 +239,11 @@ export class AcquireLoop {
   #reportNoQuorum({ masterVotes }: FailedAttempt, limit = ''): Error {
     const { context, keys } = this.request;
     const masters = masterVotes.map(toMasterReport);
-    return this.session.reportNoQuorum(context, 'acquire', keys, masters, this.#schedule.startedMs, limit);
+    return lockNoQuorumError(context, 'acquire', keys, this.session.masterSet, masters, limit);
   }
 
   #reportTimeout({ masterVotes }: FailedAttempt): Error {
-    const { context, keys } = this.request;
     const { startedMs } = this.#schedule;
-    const waitedMs = performance.now() - startedMs;
-    for (const key of keys) this.session.observer.emit({ kind: 'timed-out', context, key, waitedMs });
     const history = { masterVotes, attempts: this.#attempts.count };
     return lockTimeoutError(this.request, history, startedMs, this.session.options.retries);
   }
