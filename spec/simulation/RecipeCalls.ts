@@ -29,13 +29,14 @@ export class RecipeCalls {
 
   runOncePer(client: Client, job: PeriodicJob): void {
     const { periodMs, isRetried, ttlMs, workMs, isFailing } = job;
-    const { exclusiveWork, periods, progress } = this.checker;
+    const { exclusiveWork, periods, progress, skips } = this.checker;
     // All hosts of a job agree on its period and on `retry`.
     const name = `${isRetried ? 'retried' : 'job'}-${periodMs}`;
     const key = client.fullKey(name);
     const maxWaitMs = Math.min(periodMs, MAX_JOB_WAIT_MS);
     client.call({ name: `oncePer ${key}`, maxMs: maxWaitMs + overheadMs(client) }, async (call) => {
       const observer = periods.onCalled(client, key, job);
+      const onSettled = skips.onCalled(client, key);
       const endWait = isRetried ? progress.onWaiting({ client, key, kind: 'skipped job' }) : () => {};
       const work = async ({ signal }: { readonly signal: CancelSignal }): Promise<string> => {
         endWait();
@@ -48,7 +49,13 @@ export class RecipeCalls {
         return 'done';
       };
       const mutex = client.lock.mutex(client.application.keyHead + name, { ttl: ttlMs });
-      await oncePer(mutex, periodMs, work, { retry: isRetried }).finally(endWait);
+      let wasSkipped = false;
+      try {
+        wasSkipped = (await oncePer(mutex, periodMs, work, { retry: isRetried })) === null;
+      } finally {
+        endWait();
+        onSettled(wasSkipped);
+      }
       observer.onResolved();
     });
   }

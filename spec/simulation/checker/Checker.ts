@@ -13,6 +13,7 @@ import { ProgressChecker } from './ProgressChecker';
 import { QueueChecker } from './QueueChecker';
 import { RemainingLockChecker } from './RemainingLockChecker';
 import { RenewalChecker } from './RenewalChecker';
+import { SkipChecker } from './SkipChecker';
 import { Violations } from './Violations';
 
 /**
@@ -26,6 +27,7 @@ export class Checker implements ClientObserver {
   readonly foreignData: ForeignDataChecker;
   readonly exclusiveWork: ExclusiveWorkChecker;
   readonly periods: PeriodChecker;
+  readonly skips: SkipChecker;
   readonly progress: ProgressChecker;
   readonly #leases: LeaseChecker;
   readonly #calls: CallChecker;
@@ -45,6 +47,7 @@ export class Checker implements ClientObserver {
     this.#calls = new CallChecker(environment, clients, conditions, violations);
     this.exclusiveWork = new ExclusiveWorkChecker(environment, conditions, violations);
     this.periods = new PeriodChecker(environment, conditions, violations);
+    this.skips = new SkipChecker(environment, network, conditions, violations);
     this.progress = new ProgressChecker(environment, network, conditions, violations);
     this.foreignData = new ForeignDataChecker(violations);
     this.remainingLocks = new RemainingLockChecker(environment, servers, clients, conditions, violations);
@@ -59,6 +62,7 @@ export class Checker implements ClientObserver {
     this.#queues?.afterEvent();
     this.#leases.afterEvent();
     this.#calls.afterEvent();
+    this.skips.afterEvent();
     if (!isInProcess) this.progress.afterEvent();
   }
 

@@ -56,7 +56,7 @@ export type ViolationKind =
   | 'unexpired lock'
   /** A job ran twice within its period, or on two hosts at once. */
   | 'repeated job'
-  /** A job with `retry` did not run, although no run had succeeded and its host could reach a quorum. */
+  /** No host ran a job and none got an error, or a host with `retry` did not take over although no run had succeeded. */
   | 'skipped job'
   /** Two processes lead at the same time. */
   | 'two leaders'

@@ -23,6 +23,7 @@ import {
   stepsOf,
   renewalStress,
 } from './steps';
+import { timers } from './timers';
 import { usedServers } from './usedServers';
 
 /** The mixes: named families of random schedules. A mix and a seed always produce the same schedule. */
@@ -93,6 +94,7 @@ const MIXES = {
   mutexes,
   recipes,
   'held locks': heldLocks,
+  timers,
   'used servers': usedServers,
   'short processes': shortProcesses,
   'rolling cuts': rollingCuts,

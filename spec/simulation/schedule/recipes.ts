@@ -16,6 +16,7 @@ import {
   stepsOf,
   type Weighted,
 } from './steps';
+import { timers } from './timers';
 
 /** Schedules in which the clients use `oncePer`, `campaign` and `singleFlight` while faults occur. */
 
@@ -135,6 +136,7 @@ const THREE_MASTERS = fc.record({ masters: fc.constant(3), lacksReplicas: fc.con
 
 /** The faults are grouped as in the other mixes, because the protocol does not promise to survive all combinations. */
 export const recipes: fc.Arbitrary<Schedule> = fc.oneof(
+  { weight: 6, arbitrary: timers },
   { weight: 1, arbitrary: schedulesWith([], ANY_MASTERS) },
   { weight: 6, arbitrary: schedulesWith(clientFaults, ANY_MASTERS) },
   { weight: 10, arbitrary: schedulesWith([...clientFaults, ...serverFaults], ANY_MASTERS) },
