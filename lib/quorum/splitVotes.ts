@@ -100,7 +100,7 @@ export class SplitVoteRetries {
   /** The holder ids to which the caller has deferred so far. */
   readonly ignoredContenders = new Set<string>();
 
-  /** @param startedMs when the first attempt began, on the monotonic clock */
+  /** @param startedMs when the first split vote was seen, on the monotonic clock */
   constructor(private readonly startedMs: number) {}
 
   /**
@@ -114,8 +114,9 @@ export class SplitVoteRetries {
     const remainingMs = this.startedMs + SPLIT_VOTE_TIMEOUT_MS - nowMs;
     if (remainingMs <= 0) return null;
     this.ignoredContenders.add(winnerId);
-    // Leave the winner time for one or two more rounds, each about as long as this attempt. The delay is capped,
-    // because an unresponsive master may have made this attempt very long.
-    return Math.min((2 + Math.random()) * (1 + nowMs - attemptStartedMs), remainingMs);
+    // Leave the winner time for one or two more rounds, each about as long as this attempt. An unresponsive master may
+    // have made it very long, and the contenders would then all return together, with no time left for another split.
+    const roundMs = Math.min(1 + nowMs - attemptStartedMs, SPLIT_VOTE_TIMEOUT_MS / 5);
+    return Math.min((2 + Math.random()) * roundMs, remainingMs);
   }
 }
