@@ -223,6 +223,10 @@ export class MasterSet implements MasterOwner, VotingSet {
 
   // Callbacks from each Master.
 
+  get connectTimeoutMs(): number {
+    return this.options.connectTimeoutMs;
+  }
+
   get hasSingleMaster(): boolean {
     return this.masters.length === 1;
   }
