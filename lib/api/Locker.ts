@@ -1,5 +1,5 @@
 /** The lock objects that `mutex`, `semaphore` and `readWriteLock` return. */
-import type { AcquireRequest } from '../acquire/AcquireRequest';
+import type { AcquireRequest, Recipe } from '../acquire/AcquireRequest';
 import { isPresent } from '../contract/argumentChecks';
 import type { CancelSignal } from '../contract/CancelSignal';
 import type { ContextLike } from '../contract/Context';
@@ -33,6 +33,7 @@ interface LockTarget {
   readonly reentryPolicy: ReentryPolicy;
   /** See {@link AcquireRequest.ignoresRetries}. */
   readonly ignoresRetries?: boolean;
+  readonly recipe?: Recipe | undefined;
   /** See {@link AcquireRequest.isRunMarker}. */
   readonly isRunMarker?: boolean;
 }
@@ -89,15 +90,15 @@ export class Locker<Held extends Lease = Lease> {
     // Readers do not exclude each other, but their job still runs only once.
     const kind = this.#target.kind.sharesKey ? EXCLUSIVE : this.#target.kind;
     const target = { keys: checkKeys(context, names), kind, reentryPolicy: 'wait', isRunMarker: true } as const;
-    return new Locker(this.#lock, target, { context });
+    return new Locker(this.#lock, { ...target, recipe: this.#target.recipe }, { context });
   }
 
   /**
    * @internal The same lock, with waits that only their timeout ends. An application tunes `options.retries` for its
    * requests, and that must not end the wait of a job or a leader election.
    */
-  withoutRetryLimit(): Locker<Held> {
-    return new Locker(this.#lock, { ...this.#target, ignoresRetries: true }, this.#defaults);
+  withoutRetryLimit(recipe: Recipe = {}): Locker<Held> {
+    return new Locker(this.#lock, { ...this.#target, ignoresRetries: true, recipe }, this.#defaults);
   }
 
   /** @internal The `RedisLock` that created this object. */
@@ -215,9 +216,9 @@ export class Locker<Held extends Lease = Lease> {
   }
 
   #buildRequest(session: Session, options: LockerOptions): AcquireRequest {
-    const { keys, kind, ignoresRetries = false, isRunMarker = false } = this.#target;
+    const { keys, kind, ignoresRetries = false, isRunMarker = false, recipe } = this.#target;
     const request = buildAcquireRequest(options.context, keys, options.ttl ?? session.options.ttlMs, options, kind);
-    return ignoresRetries || isRunMarker ? { ...request, ignoresRetries, isRunMarker } : request;
+    return recipe === undefined ? request : { ...request, ignoresRetries, isRunMarker, recipe };
   }
 
   #merge(argument: LockerOptions | null, call: 'withLock' | 'acquire' | 'tryAcquire'): LockerOptions {
