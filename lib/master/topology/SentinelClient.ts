@@ -31,7 +31,7 @@ export class SentinelClient {
     address: HostAndPort,
     private readonly masterName: string,
     timeoutMs: number,
-    listener: TopologyListener,
+    private readonly listener: TopologyListener,
   ) {
     this.#queries = new TopologyConnection(endpoint, address, timeoutMs, ACCESS);
     this.#subscriber = new TopologyConnection(endpoint, address, timeoutMs, ACCESS);
@@ -60,6 +60,10 @@ export class SentinelClient {
 
     const fields = await stateReply;
     if (!this.#isClosed) this.#events.subscribe();
+    // Only the Sentinel that leads a failover has this flag. Its fields name the old master until the failover has ended.
+    const oldMaster = parseAddress([getField(fields, 'ip'), getField(fields, 'port')]);
+    const isFailingOver = String(getField(fields, 'flags')).includes('failover_in_progress');
+    if (isFailingOver && oldMaster !== null) this.listener.onFailoverInProgress(oldMaster);
     const epoch = parseInteger(getField(fields, 'config-epoch')) ?? 0;
     return { address, epoch, isReplica: getField(fields, 'role-reported') === 'slave' };
   }

@@ -16,6 +16,8 @@ export interface MasterLocation {
 export interface TopologyListener {
   /** A replica of the master at this address is about to be promoted, and will miss the master's later writes. */
   onPromotionStarting(oldMaster: HostAndPort): void;
+  /** A failover of the master at this address is under way. It is not known since when. */
+  onFailoverInProgress(oldMaster: HostAndPort): void;
   /** A query may now report another master. */
   onChange(): void;
 }

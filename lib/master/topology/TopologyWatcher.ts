@@ -30,6 +30,12 @@ const POLLS_TO_ACCEPT_LOWER_EPOCH = 3;
  */
 const MAX_PROMOTION_PAUSE_MS = 3000;
 
+/**
+ * A process that starts during a failover cannot tell whether that is stuck. It waits for at most this part of
+ * `connect_timeout`, so that it can still open on the old master.
+ */
+const STARTUP_PAUSE_FRACTION = 0.75;
+
 export class TopologyWatcher implements TopologyListener {
   /** Null if the master has a fixed address. */
   #source: TopologySource | null;
@@ -45,6 +51,8 @@ export class TopologyWatcher implements TopologyListener {
   #watchedAddress: string | null = null;
   /** The master that a replica is about to replace, and until when it is avoided, on the monotonic clock. */
   #outgoing: { readonly address: string; readonly untilMs: number } | null = null;
+  /** Until when a failover that this process has not heard announced makes it wait, on the monotonic clock. */
+  readonly #startupEndMs: number;
 
   /**
    * @param onMoved called at most once per {@link locate}, when the located server must no longer be used
@@ -55,7 +63,10 @@ export class TopologyWatcher implements TopologyListener {
     private readonly timeoutMs: number,
     private readonly onMoved: (error: MasterError) => void,
     private readonly isOnlyMaster: () => boolean = () => false,
+    connectTimeoutMs = Infinity,
   ) {
+    this.#startupEndMs =
+      performance.now() + Math.min(MAX_PROMOTION_PAUSE_MS, STARTUP_PAUSE_FRACTION * connectTimeoutMs);
     this.#source = createSource(endpoint, timeoutMs, this);
   }
 
@@ -103,9 +114,18 @@ export class TopologyWatcher implements TopologyListener {
    * just failed over may still need it as a source for its recovery.
    */
   onPromotionStarting(oldMaster: HostAndPort): void {
+    this.#avoid(oldMaster, performance.now() + MAX_PROMOTION_PAUSE_MS);
+  }
+
+  /** Does the same for a process that has started too late to hear the announcement. */
+  onFailoverInProgress(oldMaster: HostAndPort): void {
+    if (this.#outgoing === null && performance.now() < this.#startupEndMs) this.#avoid(oldMaster, this.#startupEndMs);
+  }
+
+  #avoid(oldMaster: HostAndPort, untilMs: number): void {
     if (!this.isOnlyMaster()) return;
     const address = formatHostAndPort(oldMaster);
-    this.#outgoing = { address, untilMs: performance.now() + MAX_PROMOTION_PAUSE_MS };
+    this.#outgoing = { address, untilMs };
     if (address === this.#watchedAddress) this.#leave('a Sentinel is promoting a replica; waiting for the new master');
   }
 
