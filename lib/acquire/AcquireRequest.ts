@@ -18,6 +18,22 @@ interface CompatRetries {
   readonly onAttempt: (result: AttemptResult) => void;
 }
 
+/** Present for the calls of a job, a campaign, a flight or `redlock run`. See `falseRefusals.ts`. */
+export interface Recipe {
+  /** Present for a periodic job, which has to judge whether a refusal is reason enough to skip its run. */
+  readonly onRefused?: (refusal: Refusal) => void;
+}
+
+/** What an attempt that found the lock busy has seen. */
+export interface Refusal {
+  /** An empty id stands for readers, or for a reservation for a waiter. */
+  readonly holderIds: readonly string[];
+  /** Whether no holder had a quorum, so that the contenders may all have rolled back since. */
+  readonly isSplit: boolean;
+  /** Whether the call had made attempts before this one. */
+  readonly hasWaited: boolean;
+}
+
 export interface AcquireRequest {
   readonly context: ContextLike;
   /** The keys as the caller named them, without the key prefix. All or none of them are acquired. */
@@ -34,6 +50,7 @@ export interface AcquireRequest {
   readonly fencing: boolean;
   readonly kind: LockKind;
   readonly compatRetries?: CompatRetries;
+  readonly recipe?: Recipe;
   /** Whether only the timeout ends the wait, even if `options.retries` is configured. */
   readonly ignoresRetries?: boolean;
   /** Whether the keys are the markers by which `oncePer` records that a job has run. Users may not acquire such names. */

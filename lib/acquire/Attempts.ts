@@ -3,15 +3,19 @@
  *
  * An attempt is normally one quorum round. `FollowUpRounds` decides when it takes more.
  */
+import { quoteKeys } from '../contract/errors';
 import { printable } from '../contract/printable';
 import type { Lease } from '../lease/Lease';
+import type { OrphanedLock } from '../master/OrphanedLocks';
 import type { QueueEntry } from '../protocol/waitQueue';
 import type { OutageLimit } from '../quorum/Outage';
 import type { AttemptResult, FailedAttempt, Grant } from '../quorum/QuorumLock';
+import { hasQuorumHolder } from '../quorum/splitVotes';
 import type { MasterVote } from '../quorum/Votes';
 import type { AcquireRequest } from './AcquireRequest';
 import type { AcquireSession } from './AcquireSession';
 import type { Cancellation } from './Cancellation';
+import { discountData, discountOrphans } from './falseRefusals';
 import { FollowUpRounds } from './FollowUpRounds';
 import { KeyReservations } from './KeyReservations';
 import type { LocalWaiter } from './LocalQueue';
@@ -21,6 +25,8 @@ import { findHolderId, hasYielded } from './retryHints';
 import type { RetrySchedule } from './RetrySchedule';
 
 export type AttemptOutcome = { readonly kind: 'held'; readonly lease: Lease } | FailedAttempt;
+
+type Orphans = readonly (readonly OrphanedLock[])[];
 
 export class Attempts {
   /** The number of attempts so far. */
@@ -103,16 +109,44 @@ export class Attempts {
       const followUps = new FollowUpRounds(this.session, this.schedule, this.waiter.queue, this.#permitPicker);
       for (;;) {
         const options = { ignoredContenders: followUps.ignoredContenders, kind };
+        // An orphan may be deleted between a master's refusal and the end of the round, so the list is taken first.
+        const orphans = this.#orphansOfJob();
         const result = await rounds.acquire(this.redisKeys(), ttlMs, queueEntry, options);
         if (result.kind === 'granted') return result;
         if (followUps.shouldRepeatAtOnce(result)) continue;
         const delayMs = followUps.delayAfterSplitVote(result);
-        if (delayMs === null || !(await this.#deferToOtherContender(delayMs))) return result;
+        if (delayMs === null || !(await this.#deferToOtherContender(delayMs)))
+          return this.request.recipe === undefined ? result : await this.#judge(result, orphans);
         followUps.restart();
       }
     } finally {
       roundLimiter.leave();
     }
+  }
+
+  /** This process's orphaned locks on the keys, for each master. Null unless the call is that of a periodic job. */
+  #orphansOfJob(): Orphans | null {
+    if (this.request.recipe?.onRefused === undefined) return null;
+    const keys = this.redisKeys();
+    return this.session.masterSet.masters.map((master) => master.orphansOn(keys));
+  }
+
+  /** For a recipe, a lock is busy only if it has another holder. */
+  async #judge(refusal: FailedAttempt, orphans: Orphans | null): Promise<FailedAttempt> {
+    if (refusal.kind !== 'taken') return refusal;
+    const { quorum } = this.session.masterSet;
+    const { keys, recipe } = this.request;
+    if (orphans === null) return discountData(refusal, keys, quorum);
+
+    // With an even number of masters, a round ends as soon as half of them have refused, which shows no holder yet.
+    const { votes } = refusal;
+    if (!this.schedule.canRetry && !hasQuorumHolder(refusal.masterVotes, quorum)) await votes?.waitForAll();
+    const masterVotes = votes?.countedVotes() ?? refusal.masterVotes;
+    const failure = discountData(discountOrphans({ ...refusal, masterVotes }, orphans, quorum), keys, quorum);
+    const holderIds = masterVotes.flatMap(({ vote }) => (vote?.kind === 'taken' ? [vote.holderId ?? ''] : []));
+    const isSplit = !holderIds.includes('') && !hasQuorumHolder(masterVotes, quorum);
+    if (failure.kind === 'taken') recipe?.onRefused?.({ holderIds, isSplit, hasWaited: this.count > 1 });
+    return failure;
   }
 
   /** The attempt at the deadline also gets a chance, because a round ahead of it ends within `node_timeout`. */
@@ -156,10 +190,21 @@ export class Attempts {
     queue.onAttemptFailed(failure);
     this.#reservations.onContended(findHolderId(failure), hasYielded(failure));
     this.#warnIfPermitCountsDiffer(failure.masterVotes);
-    if (failure.kind !== 'taken') return;
+    if (failure.kind !== 'taken') return this.#warnIfKeyHoldsData(failure.masterVotes);
     for (const key of keys) this.session.observer.emit({ kind: 'refused', context, key });
     this.#progress ??= new ProgressTracker();
     if (this.#progress.observeProgress(failure.masterVotes)) queue.lastProgressMs = performance.now();
+  }
+
+  /** A recipe may wait without a limit, and would then never get to the error that says so. */
+  #warnIfKeyHoldsData(masterVotes: readonly MasterVote[]): void {
+    const { context, keys, recipe } = this.request;
+    if (recipe === undefined || !this.schedule.canRetry) return;
+    if (!masterVotes.some(({ vote }) => vote?.kind === 'none' && vote.error.kind === 'foreign-key')) return;
+    const message =
+      `The lock ${quoteKeys(keys)} cannot be acquired, because its key holds data that is not a lock or never expires. ` +
+      'Check it with redis-cli, and use another key or options.key_prefix';
+    this.session.masterSet.warnOnce(message, message, context);
   }
 
   /** Each process only asks for the permits up to its own count, so the highest count is the one that really applies. */

@@ -4,15 +4,11 @@ import { isatty } from 'node:tty';
 import { alreadyRunError } from '../contract/errors';
 import { quoteKey } from '../contract/printable';
 import { RUN_MARKER_SUFFIX } from '../protocol/constants';
-import { isOutageError } from '../quorum/openErrors';
-import { MAX_OUTAGE_MS, type RunMarker } from '../recipes/RunMarker';
-import type { Lease, Locker, RedisLock } from '..';
+import type { RunOnce } from '../recipes/RunOnce';
+import { isLockError, type Lease, type Locker, type RedisLock } from '..';
 import type { RunRequest } from './commandLine';
 import { heldBy } from './format';
 import { log } from './log';
-
-/** The delay before a periodic job tries again to reach a quorum. */
-const QUORUM_RETRY_MS = 500;
 
 /** A wait for the lock is reported only if it lasts longer than this. */
 const REPORT_WAIT_AFTER_MS = 1_000;
@@ -21,8 +17,9 @@ const REPORT_WAIT_AFTER_MS = 1_000;
 const MARKER_POLL_MS = 1_000;
 
 /** The lock that the command line asks for. The command line alone decides how long the command waits for it. */
-export function lockerFor(lock: RedisLock, { key, ttlMs, fencing, places, shared }: RunRequest): Locker {
-  const options = { ttl: ttlMs, autoRenew: true, fencing };
+export function lockerFor(lock: RedisLock, request: RunRequest, signal: AbortSignal): Locker {
+  const { key, ttlMs, fencing, places, shared } = request;
+  const options = { ttl: ttlMs, autoRenew: true, fencing, signal };
   if (places !== null) return lock.semaphore(key, places, options).withoutRetryLimit();
   return (shared ? lock.readWriteLock(key, options).read : lock.mutex(key, options)).withoutRetryLimit();
 }
@@ -35,31 +32,37 @@ export function lockerFor(lock: RedisLock, { key, ttlMs, fencing, places, shared
 export async function acquireForJob(
   lock: RedisLock,
   request: RunRequest,
-  marker: RunMarker | null,
+  once: RunOnce | null,
   signal: AbortSignal,
 ): Promise<Lease> {
+  if (once === null) return acquireLock(lock, lockerFor(lock, request, signal), request, request.timeoutMs, signal);
+  const { job, marker } = once;
   const deadlineMs = performance.now() + request.timeoutMs;
-  let timeoutMs = request.timeoutMs;
+  let hasRun = false;
+  const acquireAndClaim = async (): Promise<Lease> => {
+    hasRun = false;
+    // With --retry, the other hosts wait for the whole period, whatever their --timeout is.
+    const minTimeoutMs = request.isRetried ? marker.remainingWaitMs() : 0;
+    const timeoutMs = Math.max(minTimeoutMs, Math.min(request.timeoutMs, Math.ceil(deadlineMs - performance.now())));
+    const lease = await acquireLock(lock, job, request, timeoutMs, signal);
+    try {
+      await marker.claim(lease);
+      return lease;
+    } catch (error) {
+      hasRun = isLockError(error, 'LOCK_TIMEOUT');
+      await lease.release();
+      throw error;
+    }
+  };
   for (;;) {
-    // With --retry, the other hosts stay until the job is done or its period is over, in case they have to take over.
-    const minTimeoutMs = request.isRetried ? (marker?.remainingWaitMs() ?? 0) : 0;
-    const lease = await acquireLock(lock, request, Math.max(timeoutMs, minTimeoutMs), signal);
-    if (marker === null || (await claimOrRelease(marker, lease))) return lease;
+    try {
+      return await once.run(acquireAndClaim);
+    } catch (error) {
+      if (!hasRun || !isLockError(error, 'LOCK_TIMEOUT')) throw error;
+    }
     // The lock is free during this wait. Holding it would shut out other commands for the rest of the period.
     await waitForNextPeriod(lock, request, deadlineMs, signal);
     marker.restartWait();
-    timeoutMs = Math.max(0, Math.ceil(deadlineMs - performance.now()));
-  }
-}
-
-/** Claims the run for this host. Releases the lock if the job has already run, or if the claim fails. */
-async function claimOrRelease(marker: RunMarker, lease: Lease): Promise<boolean> {
-  let isClaimed = false;
-  try {
-    isClaimed = await marker.claim(lease);
-    return isClaimed;
-  } finally {
-    if (!isClaimed) await lease.release();
   }
 }
 
@@ -74,7 +77,7 @@ async function waitForNextPeriod(
   if (performance.now() < deadlineMs && isWatched(request)) {
     log(`the job ${quoteKey(key)} has already run, waiting for the next period of --once-per`);
   }
-  let delayMs = QUORUM_RETRY_MS;
+  let delayMs = MARKER_POLL_MS / 2;
   for (;;) {
     const remainingMs = deadlineMs - performance.now();
     if (remainingMs <= 0) throw alreadyRunError(null, key);
@@ -87,27 +90,24 @@ async function waitForNextPeriod(
 }
 
 /** Opens the connections and acquires the lock. */
-async function acquireLock(lock: RedisLock, request: RunRequest, timeout: number, signal: AbortSignal): Promise<Lease> {
+async function acquireLock(
+  lock: RedisLock,
+  locker: Locker,
+  request: RunRequest,
+  timeout: number,
+  signal: AbortSignal,
+): Promise<Lease> {
+  signal.throwIfAborted();
   // `open` takes no signal, but `close` ends it.
   const close = (): void => void lock.close(null);
   signal.addEventListener('abort', close);
-  // All hosts start a periodic job at the same moment. If the masters hang just then, no host would run it.
-  const outageDeadlineMs = performance.now() + Math.min(MAX_OUTAGE_MS, request.oncePerMs);
+  const waitEnded = new AbortController();
   try {
-    for (;;) {
-      const waitEnded = new AbortController();
-      try {
-        await lock.open(null);
-        void reportHolders(lock, request, waitEnded.signal);
-        return await lockerFor(lock, request).acquire({ timeout, signal });
-      } catch (error) {
-        if (signal.aborted || !isOutageError(error) || performance.now() > outageDeadlineMs) throw error;
-      } finally {
-        waitEnded.abort();
-      }
-      await sleep(QUORUM_RETRY_MS, null, { signal });
-    }
+    await lock.open(null);
+    void reportHolders(lock, request, waitEnded.signal);
+    return await locker.acquire({ timeout });
   } finally {
+    waitEnded.abort();
     signal.removeEventListener('abort', close);
   }
 }

@@ -10,6 +10,8 @@
 interface OrphanSource {
   /** Whether the release goes to every master, because a recovery may have copied the lock to any of them. */
   readonly isReleasedEverywhere: boolean;
+  /** `held` if the master with this index is known to have granted the lock. */
+  stateOn?(index: number): string | undefined;
   /** Informs a release in flight that the lock was still on this master. */
   onOrphanDeleted(address: string): void;
 }
@@ -63,6 +65,13 @@ export class OrphanedLocks {
   get hasDue(): boolean {
     for (const { isReleased } of this.#entries.values()) if (isReleased()) return true;
     return false;
+  }
+
+  /** The released locks that may block any of these keys. */
+  dueOn(keys: readonly string[]): readonly OrphanedLock[] {
+    return [...this.#entries.values()].filter(
+      (entry) => entry.keys.some((key) => keys.includes(key)) && entry.isReleased(),
+    );
   }
 
   get size(): number {

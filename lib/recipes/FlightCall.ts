@@ -9,6 +9,7 @@
  * call's enclosing callback by following that chain.
  */
 import { ConflictException } from 'pip-services4-commons-node';
+import { reportFailure } from '../api/failures';
 import { OPTIONS } from '../api/internalMembers';
 import type { Locker } from '../api/Locker';
 import type { RedisLock } from '../api/RedisLock';
@@ -62,11 +63,6 @@ interface GaveUp {
 const valueOutcome = (value: unknown): Outcome => ({ kind: 'value', value });
 const failedOutcome = (error: unknown): Outcome => ({ kind: 'failed', error });
 
-function valueOf<T>(outcome: Outcome | GaveUp): T {
-  if (outcome.kind === 'value') return outcome.value as T;
-  throw outcome.error;
-}
-
 export class FlightCall<T> {
   readonly #lockKey: string;
   readonly #read: Locker;
@@ -95,6 +91,21 @@ export class FlightCall<T> {
 
   /** Obtains a value that the cache lacks. */
   async run(): Promise<T> {
+    const startedMs = performance.now();
+    let outcome: Outcome | GaveUp;
+    try {
+      outcome = await this.#obtain();
+    } catch (error) {
+      outcome = { kind: 'gave-up', error };
+    }
+    if (outcome.kind === 'value') return outcome.value as T;
+    // An error of `get` or `compute` may come from a lock call of their own, which has reported it already.
+    if (outcome.kind !== 'failed')
+      reportFailure(this.#write.owner, 'acquire', this.request.context, outcome.error, startedMs);
+    throw outcome.error;
+  }
+
+  async #obtain(): Promise<Outcome | GaveUp> {
     const { context, signal } = this.request;
     const timeout = this.#ridesOutOutages ? this.#remainingMs() : 0;
     const session = await this.#write.session({ context, signal, timeout });
@@ -102,10 +113,10 @@ export class FlightCall<T> {
     while (outcome.kind === 'no-quorum' && this.#ridesOutOutages && this.#remainingMs() > 0) {
       // Each call waits by itself, as those of a mutex do, so that its own `timeout` and `outage_timeout` apply.
       const ended = await cancellable(this.#waitForWriter(session), signal);
-      if (ended !== null) return valueOf(ended);
+      if (ended !== null) return ended;
       outcome = await this.#leadOrFollow(session);
     }
-    return valueOf(outcome);
+    return outcome;
   }
 
   async #leadOrFollow(session: Session): Promise<Outcome | GaveUp> {

@@ -8,7 +8,7 @@ import type { Locker } from '../api/Locker';
 import { MIN_TTL_MS } from '../contract/argumentChecks';
 import { traceIdOf } from '../contract/Context';
 import { ErrorCode } from '../contract/ErrorCode';
-import { quoteKeys } from '../contract/errors';
+import { alreadyRunError, quoteKeys } from '../contract/errors';
 import type { Lease } from '../lease/Lease';
 import { sleep } from '../time/sleep';
 import { Stopwatch, systemClock } from '../time/Stopwatch';
@@ -20,7 +20,7 @@ const MAX_EARLY_MS = 10_000;
 /** How long a job keeps trying while too few masters can vote. */
 export const MAX_OUTAGE_MS = 30_000;
 
-/** The delay before the next attempt during such an outage. */
+/** The longest delay before the next attempt during such an outage. */
 export const OUTAGE_RETRY_MS = 1_000;
 
 /** A job may always start this long after its call. With a very short period, connecting would otherwise make it too late. */
@@ -48,6 +48,10 @@ export function remainingPeriodMs(periodMs: number, elapsedMs: number): number {
  *   that marker would have expired.
  */
 export class RunMarker {
+  /** Whether {@link claim} has given the run to this host. */
+  isClaimed = false;
+  /** When the latest claim began, on the monotonic clock. */
+  lastClaimMs = -Infinity;
   readonly #marker: Locker;
   readonly #isJobExclusive: boolean;
   /**
@@ -87,10 +91,11 @@ export class RunMarker {
    * decides, as for any lock.
    *
    * @param lease the job's lock
-   * @returns false if the job has already run in this period
+   * @throws LOCK_TIMEOUT if the job has already run in this period
    * @throws NO_QUORUM, also if the masters have replied too late for the answer to be trusted
    */
-  async claim(lease: Lease): Promise<boolean> {
+  async claim(lease: Lease): Promise<void> {
+    this.lastClaimMs = performance.now();
     // Nothing renews a marker, so a master that is left out now never gets it. The wait must not make the job too late.
     const { masterSet } = await this.#marker.session({});
     await masterSet.waitForStartingMasters(this.remainingWaitMs() / 2);
@@ -99,19 +104,19 @@ export class RunMarker {
     // next holder of that lock would conclude that the job is done.
     const ttl = Math.max(MIN_TTL_MS, this.isRetried ? Math.ceil(lease.remaining() / 2) : this.remainingMs());
     this.#held = await this.#marker.tryAcquire({ ttl, autoRenew: this.isRetried, within: lease });
-    if (this.#held === null) return false;
+    if (this.#held === null) throw alreadyRunError(this.#marker.context, lease.keys.join());
     if (this.isTooLate()) {
       await this.release();
       throw this.#tooLateError(lease);
     }
     // The round may have been slow, and the period counts from the start of the job.
     this.#sinceRun = new Stopwatch(systemClock);
-    if (!this.isRetried) return true;
+    this.isClaimed = true;
+    if (!this.isRetried) return;
     // A read lock or a permit admits other hosts, so it cannot mean "running". Such a job keeps the marker while it runs,
     // and gives it up if it loses its lock.
     if (this.#isJobExclusive) await this.release();
     else lease.signal.addEventListener('abort', () => void this.release().catch(() => {}));
-    return true;
   }
 
   /** Records that the job has started. Without `retry` this is final: neither `release` nor `close` removes the marker. */

@@ -1,6 +1,7 @@
 /** `campaign`: leader election on top of a mutex. The holder of the mutex is the leader. */
 import type { Locker } from '../api/Locker';
 import { badOptionError, isAbortSignal } from '../api/checkOptions';
+import { reportFailure } from '../api/failures';
 import { toDisplayText } from '../contract/argumentChecks';
 import type { CancelSignal } from '../contract/CancelSignal';
 import { isLockError } from '../contract/ErrorCode';
@@ -66,6 +67,7 @@ export async function campaign<Held extends Lease>(
     // Errors of `lead` are kept apart from those of `withLock`, which may have the same codes and are retried.
     const failed: { error?: unknown } = {};
     let hasLed = false;
+    const startedMs = performance.now();
     const leadOnce = (lease: Held): Promise<unknown> => {
       hasLed = true;
       return serve(lease, lead, stop, stopSignals).catch((error: unknown) => (failed.error = error));
@@ -77,7 +79,10 @@ export async function campaign<Held extends Lease>(
       // LOCK_LOST before `lead` was called comes from a lost lease in `within`, and would come again on every try.
       const isTransient =
         isOutageError(error) || isLockError(error, 'LOCK_TIMEOUT') || (hasLed && isLockError(error, 'LOCK_LOST'));
-      if (!stop.aborted && !isTransient) throw error;
+      if (!stop.aborted && !isTransient) {
+        reportFailure(mutex.owner, 'acquire', mutex.context, error, startedMs);
+        throw error;
+      }
       await new WakeableTimer().sleep(performance.now() + RETRY_DELAY_MS, stop);
     }
     if ('error' in failed && !isCausedByClose(failed.error)) throw failed.error;

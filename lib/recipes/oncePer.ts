@@ -1,14 +1,14 @@
 /** `oncePer`: runs a job that many hosts start at about the same time on only one of them. */
 import type { Locker } from '../api/Locker';
 import { checkOptions } from '../api/checkOptions';
+import { reportFailure } from '../api/failures';
 import { normalizeOptionsArgument, warnOfTrailingSignal } from '../api/optionsArgument';
 import { checkDuration, MIN_TTL_MS } from '../contract/argumentChecks';
 import { ErrorCode, isLockError } from '../contract/ErrorCode';
+import { closedError } from '../contract/errors';
 import type { Lease } from '../lease/Lease';
-import { isOutageError } from '../quorum/openErrors';
-import { WakeableTimer } from '../time/WakeableTimer';
 import { checkMutexAndCallback } from './checkMutexAndCallback';
-import { MAX_OUTAGE_MS, OUTAGE_RETRY_MS, RunMarker } from './RunMarker';
+import { RunOnce } from './RunOnce';
 
 /** With `retry`, a host waits for the running job in steps of this length, so that it can tell how long an outage lasts. */
 const WAIT_STEP_MS = 5_000;
@@ -41,7 +41,8 @@ export interface JobOptions {
  * @param work receives the lease, whose `signal` fires if the lock is lost
  * @returns the job's result, or null if another host is running the job or has run it in this period
  * @throws the job's error, or the reason of the lock's `signal`
- * @throws `NO_QUORUM` if too few masters are available for 30 s, or for the whole period
+ * @throws `NO_QUORUM` if too few masters are available for 30 s or for the whole period, or the key holds data that is not a lock
+ * @throws `CLOSED` if `close` interrupts the call
  * @throws `LOCK_LOST` or `CLOSED` if the lock ended before the job returned. The job's result is in the error's `result`
  * @throws `NOT_OPENED` after `close`, and `BAD_KEY`, `BAD_TTL` or `BAD_OPTION` for invalid arguments
  */
@@ -64,14 +65,14 @@ export async function oncePer<T, Held extends Lease>(
   const jobOptions = normalizeOptionsArgument(mutex.owner, options ?? {}, 'oncePer');
   checkOptions(null, jobOptions, 'oncePer');
   const isRetried = jobOptions.retry === true;
-  const marker = new RunMarker(mutex, ms, isRetried);
-  const patientMutex = mutex.withoutRetryLimit();
-  let hasStarted = false;
+  const once = new RunOnce(mutex, ms, isRetried);
+  const { job, marker } = once;
+  const startedMs = performance.now();
+  const wasClosedAtStart = mutex.closing.aborted;
 
-  const runUnlessDone = async (lease: Held): Promise<T | null> => {
-    if (!(await marker.claim(lease))) return null;
+  const claimAndWork = async (lease: Held): Promise<T> => {
+    await marker.claim(lease);
     marker.recordStart();
-    hasStarted = true;
     try {
       const result = await work(lease);
       await marker.recordSuccess(lease);
@@ -81,24 +82,15 @@ export async function oncePer<T, Held extends Lease>(
     }
   };
 
-  let lastQuorumMs = performance.now();
-  for (;;) {
-    try {
-      const timeout = isRetried ? Math.min(WAIT_STEP_MS, marker.remainingWaitMs()) : 0;
-      return await patientMutex.withLock(runUnlessDone, { timeout });
-    } catch (error) {
-      // Once the job has started, these codes come from the job's own calls.
-      if (hasStarted || !(isLockError(error, 'LOCK_TIMEOUT') || isOutageError(error))) throw error;
-      if (isLockError(error, 'LOCK_TIMEOUT')) {
-        if (!isRetried || marker.remainingWaitMs() === 0) return null;
-        lastQuorumMs = performance.now();
-      } else {
-        if (performance.now() - lastQuorumMs > MAX_OUTAGE_MS) throw error;
-        const delayMs = Math.min(OUTAGE_RETRY_MS, marker.remainingWaitMs());
-        await new WakeableTimer().sleep(performance.now() + delayMs, AbortSignal.any(mutex.stopSignals));
-        // An attempt after the period could not run the job, and its lock might make a host skip the next run.
-        if (marker.remainingWaitMs() === 0) throw error;
-      }
-    }
+  try {
+    const timeoutMs = (): number => (isRetried ? Math.min(WAIT_STEP_MS, marker.remainingWaitMs()) : 0);
+    return await once.run(() => job.withLock(claimAndWork, { timeout: timeoutMs() }));
+  } catch (error) {
+    // The job's own lock calls have reported their errors already.
+    if (marker.isClaimed) throw error;
+    if (isLockError(error, 'LOCK_TIMEOUT')) return null;
+    if (isLockError(error, 'NOT_OPENED') && !wasClosedAtStart) throw closedError(mutex.context);
+    reportFailure(mutex.owner, 'acquire', mutex.context, error, startedMs);
+    throw error;
   }
 }
