@@ -53,7 +53,7 @@ export class RunOnce<Job extends Locker = Locker> {
         if (marker.isClaimed || !(isLockError(error, 'LOCK_TIMEOUT') || isOutageError(error))) throw error;
         const hadLock = marker.lastClaimMs >= startedMs;
         if (isOutageError(error)) {
-          outageError = error as Error;
+          outageError = error;
           knownIds.clear();
         } else if (this.isRetried && !hadLock) {
           // The other hosts stay until the job is done or its period is over, in case they have to take over.

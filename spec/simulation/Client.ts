@@ -1,4 +1,5 @@
 import { type LeaseHandover, type Lease, RedisLock, type ReleaseOutcome } from '../../lib';
+import { SPLIT_VOTE_TIMEOUT_MS } from '../../lib/quorum/splitVotes';
 import type { Environment } from './environment/Environment';
 import type { Machine } from './environment/Machine';
 import { SimulatedProcess } from './environment/SimulatedProcess';
@@ -86,7 +87,9 @@ export class Client {
     const keys = request.keys.map((key) => this.fullKey(key));
     const name = `acquire ${keys.join()} for ${ttlMs} ms, timeout ${timeoutMs} ms`;
     // The round and its rollback may each take two timeouts, and a fencing token may need two more round trips.
-    const maxMs = timeoutMs + (isFenced ? 7 : 5) * NODE_TIMEOUT_MS;
+    const attemptMs = (isFenced ? 7 : 5) * NODE_TIMEOUT_MS;
+    // A call that does not wait still repeats its attempt after a split vote, however long the first round took.
+    const maxMs = (timeoutMs === 0 ? attemptMs + SPLIT_VOTE_TIMEOUT_MS : timeoutMs) + attemptMs;
     const requestedMs = this.environment.nowMs;
     const acquire = async ({ cancel: { signal } }: PendingCall): Promise<void> => {
       const sharing = { shared: lockKind === 'reader', places: typeof lockKind === 'number' ? lockKind : null };
