@@ -44,7 +44,7 @@ describe('A single Sentinel group', function () {
   const open = ({ port }: SentinelServer, credentials: object = {}): Promise<RedisLock> =>
     locks.open({
       connection: { sentinels: [`127.0.0.1:${port}`], master_name: NAME, ...credentials },
-      options: { restart_guard: TTL, node_timeout: 5000 },
+      options: { restart_guard: TTL, node_timeout: 5000, connect_timeout: FAILOVER_MS },
     });
   const subscribersOf = async (sentinel: SentinelServer): Promise<number> =>
     String(await sentinel.command('CLIENT', 'LIST')).match(/ sub=[1-9]/g)?.length ?? 0;
@@ -86,6 +86,29 @@ describe('A single Sentinel group', function () {
     await lock.acquireLease(null, 'key', TTL, { timeout: FAILOVER_MS });
 
     expect(await master.command('EXISTS', 'key')).to.equal(1);
+  });
+
+  it('grants no lock that the new master lacks to a process that starts during a planned failover', async () => {
+    const sentinel = await startSentinel();
+    await sentinel.command('SENTINEL', 'FAILOVER', NAME);
+    await until(isPromoted, 'the replica is promoted', FAILOVER_MS);
+    await (await open(sentinel)).acquireLease(null, 'during', TTL, { timeout: FAILOVER_MS });
+
+    expect(await replica.command('EXISTS', 'during')).to.equal(1);
+  });
+
+  it('opens on the old master while a failover is stuck', async () => {
+    const sentinel = await startSentinel();
+    await replica.command('ACL', 'SETUSER', 'default', '-slaveof', '-replicaof');
+    await sentinel.command('SENTINEL', 'SET', NAME, 'failover-timeout', TTL);
+    await sentinel.command('SENTINEL', 'FAILOVER', NAME);
+    const isStuck = async (): Promise<boolean> =>
+      String(await sentinel.command('SENTINEL', 'MASTER', NAME)).includes('wait_promotion');
+    await until(isStuck, 'the Sentinel waits for the promotion', FAILOVER_MS);
+    await (await open(sentinel)).acquireLease(null, 'key', TTL);
+
+    expect(await master.command('EXISTS', 'key')).to.equal(1);
+    expect(await isStuck()).to.equal(true);
   });
 
   for (const [what, rules] of [

@@ -1,11 +1,12 @@
 /** The deliberate faults for `oncePer`, `campaign` and `singleFlight`. See `deliberateFaults.ts`. */
 import { type Lease, RedisLock } from '../../lib';
 import { Locker } from '../../lib/api/Locker';
+import { OrphanedLocks } from '../../lib/master/OrphanedLocks';
 import { FlightGroup, type Outcome } from '../../lib/recipes/FlightGroup';
 import { RunMarker } from '../../lib/recipes/RunMarker';
 import type { DeliberateFault } from './deliberateFaults';
 import { campaign, cutOff, flight, later, methodOf, oncePer, replace } from './faultTools';
-import { LEADER_KEY } from './schedule/Schedule';
+import { LEADER_KEY, type Step } from './schedule/Schedule';
 
 export const RECIPE_FAULTS: readonly DeliberateFault[] = [
   {
@@ -22,6 +23,18 @@ export const RECIPE_FAULTS: readonly DeliberateFault[] = [
       replace(RunMarker.prototype as unknown as { remainingMs(): number }, 'remainingMs', function (this: RunMarker) {
         return this.remainingWaitMs();
       }),
+  },
+  {
+    name: 'a job takes its own leftover lock for another host',
+    leadsTo: ['skipped job'],
+    steps: [
+      oncePer(0, { ttlMs: 9000 }),
+      // The masters have granted the lock by then, and reject the run marker and the release.
+      ...[0, 1, 2].map((master): Step => {
+        return { afterMs: master === 0 ? 0.3 : 0, kind: 'reject-writes', master, writeError: 'NOREPLICAS', ms: 4000 };
+      }),
+    ],
+    inject: () => replace(OrphanedLocks.prototype, 'dueOn', () => []),
   },
   {
     name: 'a job with retry does not record its success',

@@ -42,9 +42,10 @@ class FakeSentinel {
     return { host: '127.0.0.1', port: (this.server.address() as AddressInfo).port };
   }
 
-  reportMaster(host: string, epoch: number, role = 'master'): void {
+  reportMaster(host: string, epoch: number, role = 'master', flags = 'master'): void {
     this.address = `*2\r\n$${host.length}\r\n${host}\r\n$4\r\n6379\r\n`;
     const fields = ['name', 'm', 'role-reported', role, 'config-epoch', String(epoch)];
+    fields.push('ip', host, 'port', '6379', 'flags', flags);
     this.state = `*${fields.length}\r\n${fields.map((field) => `$${field.length}\r\n${field}\r\n`).join('')}`;
   }
 
@@ -119,6 +120,30 @@ describe('TopologyWatcher with Sentinels', () => {
     servers[1].reportMaster('new', 7);
     servers[2].address = null;
     expect(await watch().locate()).to.deep.equal({ host: 'new', port: 6379 });
+  });
+
+  it('waits for a failover that is under way at its start, but leaves time to open before connect_timeout', async () => {
+    clock = useFakeTimers({ toFake: ['performance'] });
+    const [leader] = servers;
+    leader.reportMaster('old', 6, 'master', 'master,failover_in_progress');
+    const target: SentinelGroup = { kind: 'sentinel', masterName: 'm', sentinels: [leader.hostAndPort] };
+    const watcher = new TopologyWatcher(
+      { ...endpointAt(0), target },
+      NEVER_MS,
+      () => {},
+      () => true,
+      1000,
+    );
+    watchers.push(watcher);
+    let located: HostAndPort | null = null;
+    void watcher.locate().then((address) => (located = address));
+    clock.tick(700);
+    await until(() => leader.queryCount >= 2, 'the watcher has asked again');
+    expect(located).to.equal(null);
+
+    clock.tick(100);
+    await until(() => located !== null, 'the watcher has stopped waiting');
+    expect(located).to.deep.equal({ host: 'old', port: 6379 });
   });
 
   it('reports why a Sentinel is unreachable, even while it is reconnecting', async () => {

@@ -90,6 +90,16 @@ describe('The winner of a split vote, while votes are outstanding,', () => {
 });
 
 describe('The next attempt after a split vote', () => {
+  it('leaves time for another split vote, even if an unresponsive master made the first attempt slow', () => {
+    const clock = useFakeTimers({ toFake: ['performance'] });
+    try {
+      clock.tick(500);
+      expect(new SplitVoteRetries(500).deferTo('a', 0)).to.be.below(SPLIT_VOTE_TIMEOUT_MS);
+    } finally {
+      clock.restore();
+    }
+  });
+
   it('starts within the time limit, even if an unresponsive master made the first attempt slow', () => {
     const clock = useFakeTimers({ toFake: ['performance'] });
     try {

@@ -137,6 +137,19 @@ describe('An acquire call', () => {
     });
   });
 
+  it('that makes a single attempt gets a free lock after a split vote, however long that round waited for a hung master', async () => {
+    let roundCount = 0;
+    const session = stubSession(async () => {
+      if ((roundCount += 1) > 1) return GRANTED;
+      await sleep(5_000);
+      return { kind: 'taken', masterVotes: [], deferredTo: 'winner' };
+    });
+    const result = startCall(session, { timeout: 0 }).tryAcquire();
+    await clock.tickAsync(6_000);
+
+    expect(await result).to.not.equal(null);
+  });
+
   describe('that defers to the winner of a split vote', () => {
     const ROUND_MS = 200;
     let session: AcquireSession;
