@@ -18,7 +18,7 @@ import {
   type LeaseStatus,
   type ReleaseOptions,
   type ReleaseOutcome,
-  releaseArgumentError,
+  parseKeepFor,
   buildHandover,
   buildLeaseStatus,
 } from './leaseData';
@@ -81,7 +81,7 @@ export class QuorumLease implements Lease {
   remaining(): number {
     if (this.#state.kind !== 'held') return 0;
     const { validityMs, stopwatch } = this.#state.validity;
-    return Math.max(0, validityMs - stopwatch.elapsedMs());
+    return Math.max(0, Math.floor(validityMs - stopwatch.elapsedMs()));
   }
 
   isValid(): boolean {
@@ -132,13 +132,16 @@ export class QuorumLease implements Lease {
 
   release(options?: ReleaseOptions | null): Promise<ReleaseOutcome>;
   release(options?: ReleaseOptions | null, ...extraArguments: readonly unknown[]): Promise<ReleaseOutcome> {
-    const error = releaseArgumentError(options, extraArguments);
-    if (error !== null) return Promise.reject(error);
+    let keepForMs: number | null;
+    try {
+      keepForMs = parseKeepFor(this.#rounds.context, options, extraArguments);
+    } catch (error) {
+      return this.release().then(() => Promise.reject(error as Error));
+    }
     if (typeof options === 'number') {
       const message = 'release() ignores a number. To keep the lock taken for a while, write release({ keepFor: ms })';
       this.#rounds.session.masterSet.warnOnce(message);
     }
-    const keepForMs = options?.keepFor ?? null;
     const state = this.#state;
     if (state.kind === 'ended') return state.outcome;
     const isValid = this.isValid();

@@ -1,7 +1,8 @@
 /** The plain data that a lease returns (hand-over, status, release outcome), and the functions that build it. */
 import { inspect } from 'node:util';
 import { ConfigException } from 'pip-services4-commons-node';
-import { plainObjectKeys } from '../contract/Context';
+import { checkTtl } from '../contract/argumentChecks';
+import { type ContextLike, plainObjectKeys } from '../contract/Context';
 import { ErrorCode } from '../contract/ErrorCode';
 import { withHeldPermit } from '../protocol/lockKinds';
 import { describeMasterError, NOT_WAITED_FOR } from '../quorum/noQuorum';
@@ -66,8 +67,8 @@ export function buildLeaseStatus(
   lease: Pick<LeaseStatus, 'keys' | 'fencingToken'> & { remaining(): number; heldMs(): number },
 ): LeaseStatus {
   const { keys, fencingToken } = lease;
-  // Both fields come from one reading of the clock, so they agree. Rounding up keeps a lease with half a ms left valid.
-  const remaining = Math.ceil(lease.remaining());
+  // Both fields come from one reading of the clock, so they agree.
+  const remaining = lease.remaining();
   return { keys, fencingToken, isValid: remaining > 0, remaining, heldMs: Math.round(lease.heldMs()) };
 }
 
@@ -106,23 +107,36 @@ const RELEASE_OUTCOMES = {
 
 /** Options for `Lease.release()`. */
 export interface ReleaseOptions {
-  /** Leaves the lock in Redis for this many ms, from 10 to 2147483647, so that nobody can acquire it until then. */
+  /**
+   * Leaves the lock in Redis for this many ms, from 10 to 2147483647, so that nobody can acquire it until then. Zero or less
+   * is a plain release.
+   */
   readonly keepFor?: number | undefined;
 }
 
 /**
- * @internal Checks the arguments of `release` for JavaScript callers. If a misspelled or misplaced `keepFor` were
- * ignored, the lock would be freed at once, and another host would repeat the work.
+ * @internal Reads the arguments of `release`. A misspelled or misplaced `keepFor` is an error, because the caller would
+ * otherwise never learn why another host repeats the work.
  *
- * @returns the error to throw, or null if the arguments are acceptable
+ * @returns how long to keep the lock, or null for a plain release
+ * @throws BAD_OPTION, BAD_TTL. The lease must end nevertheless: its holder will not release it a second time
  */
-export function releaseArgumentError(given: unknown, extraArguments: readonly unknown[]): ConfigException | null {
+export function parseKeepFor(
+  context: ContextLike,
+  given: ReleaseOptions | null | undefined,
+  extraArguments: readonly unknown[],
+): number | null {
   // Other arguments are tolerated, because `release` may be used as a callback and then receives arbitrary values.
   const meansKeepFor = (name: string): boolean => /^keep/i.test(name);
   const isMisspelled = plainObjectKeys(given).some((name) => meansKeepFor(name) && name !== 'keepFor');
-  if (!isMisspelled && !extraArguments.some((value) => plainObjectKeys(value).some(meansKeepFor))) return null;
-  const message = 'release() takes no context, and keepFor is its only option: write release({ keepFor: ms })';
-  return new ConfigException(undefined, ErrorCode.BAD_OPTION, message);
+  if (isMisspelled || extraArguments.some((value) => plainObjectKeys(value).some(meansKeepFor))) {
+    const message = 'release() takes no context, and keepFor is its only option: write release({ keepFor: ms })';
+    throw new ConfigException(undefined, ErrorCode.BAD_OPTION, message);
+  }
+  const keepForMs = given?.keepFor ?? 0;
+  if (typeof keepForMs === 'number' && keepForMs <= 0) return null;
+  checkTtl(context, keepForMs);
+  return keepForMs;
 }
 
 const RETAIN_OUTCOMES = { extended: 'kept', expired: 'kept', lost: 'lost', 'no-quorum': 'unconfirmed' } as const;
