@@ -2,6 +2,7 @@
  * The error type for everything that keeps a master from voting, the table of what to do about each kind of failure, and
  * the classification of Redis error replies.
  */
+import { printable } from '../contract/printable';
 
 /**
  * What a failure means for the connection and for the scripts that were sent on it.
@@ -91,7 +92,7 @@ export class MasterError extends Error {
     /** The first word of the server's error reply, such as `NOSCRIPT`; null if the error is not such a reply. */
     readonly replyCode: string | null = null,
   ) {
-    super(message);
+    super(printable(message));
   }
 }
 

@@ -1,5 +1,6 @@
 /** Connects a lock's events to the application's loggers, counters and tracers. */
 import { Descriptor } from '../contract/Descriptor';
+import { printable } from '../contract/printable';
 import { findComponents, type IReferences } from '../contract/References';
 import type { ILogger, ITracer } from '../contract/component';
 import { diagnosticsChannelSink, tracerSink } from './tracing';
@@ -31,7 +32,7 @@ export class Observer {
     private readonly name: string | null,
     options: Partial<ObserverOptions> = {},
   ) {
-    const prefix = name === null ? '' : `${name}: `;
+    const prefix = name === null ? '' : `${printable(name)}: `;
     const find = <T>(type: string) => findComponents<T>(references, new Descriptor('*', type, '*', '*', '1.0'));
     const logs = find<ILogger>('logger').map((component) => loggerSink(component, prefix));
     if (options.logger) logs.push(plainLoggerSink(options.logger, prefix));

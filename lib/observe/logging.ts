@@ -44,7 +44,7 @@ export function processWarningSink(prefix: string): EventSink {
 
 /** Returns the message for an event that needs an operator's attention, or null for any other event. */
 function formatWarning(event: LockEvent): string | null {
-  if (event.kind === 'warning') return event.message;
+  if (event.kind === 'warning') return printable(event.message);
   if (event.kind === 'forced')
     return `Lock ${printable(event.key)} was taken from ${printable(event.owner)} by forceRelease. Make sure that the previous holder has stopped its work`;
   if (event.kind === 'gone') {
