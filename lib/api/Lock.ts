@@ -3,6 +3,7 @@
 import { parseConfig, rejectMisplacedSettings, type LockConfig } from '../config/LockConfig';
 import type { LockOptions } from '../config/LockOptions';
 import type { RedisLockConfigSource, RedisLockOptions, RetrySettings } from '../config/RedisLockConfig';
+import { isDuration } from '../contract/argumentChecks';
 import type { CancelSignal } from '../contract/CancelSignal';
 import type { IConfigurable, IOpenable, IReferenceable } from '../contract/component';
 import type { ContextLike } from '../contract/Context';
@@ -13,7 +14,7 @@ import { reportingFailure } from './failures';
 import { forceRelease, inspectKey, listLocks, type LockHolder, type LockInfo } from './inspection';
 import { CLOSING, LIFECYCLE, OBSERVER, OPTIONS, SESSION_FOR_CALL } from './internalMembers';
 import { Lifecycle } from './Lifecycle';
-import { parseCloseOptions } from './checkOptions';
+import { checkCloseOptions, findCloseOptions } from './checkOptions';
 import type { CloseOptions } from './options';
 import { WARN, warnOfIgnoredContext } from './optionsArgument';
 import type { Session } from './Session';
@@ -190,13 +191,16 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
    * @param context an optional trace id or Pip.Services context, or the options
    * @param options `drain` is how long to wait first for the current holders to finish, in ms. Their leases are renewed
    *   meanwhile, and their nested calls are served. Any other call throws `NOT_OPENED`
-   * @throws `BAD_TIMEOUT` or `BAD_OPTION` if the options are invalid. The lock then stays open
+   * @throws `BAD_TIMEOUT` or `BAD_OPTION` if the options are invalid. The lock is closed first
    */
   async close(context: ContextLike | CloseOptions = null, options: CloseOptions | null = null): Promise<void> {
     const traceContext = context as ContextLike;
-    const { drain } = parseCloseOptions(traceContext, options);
+    const given = findCloseOptions(traceContext, options);
+    const drainMs = given.drain ?? 0;
     warnOfIgnoredContext(this, context, 'close');
-    await this.#lifecycle.close(traceContext, drain ?? 0);
+    await this.#lifecycle.close(traceContext, isDuration(drainMs, 0) ? drainMs : 0);
+    // The check comes last. A service that is shutting down does not call `close` again, and would go on renewing its locks.
+    checkCloseOptions(traceContext, given);
   }
 
   /**

@@ -160,20 +160,24 @@ export function parseLockKind(
 }
 
 /**
- * Finds the options of `close`, which may be its first or its second argument.
- *
- * @throws BAD_OPTION, BAD_TIMEOUT
+ * Finds the options of `close`, which may be its first or its second argument. As the handler of a process signal, `close`
+ * also receives the signal's name and number, which are not options.
  */
-export function parseCloseOptions(context: ContextLike, given: CloseOptions | null): CloseOptions {
-  const isContextOmitted = given === null && plainObjectKeys(context).some((name) => name.toLowerCase() === 'drain');
-  const options = isContextOmitted ? (context as CloseOptions) : (given ?? {});
+export function findCloseOptions(context: ContextLike, given: CloseOptions | null): CloseOptions {
+  const isSignalName = (value: unknown): boolean => typeof value === 'string' && /^SIG[A-Z0-9]+$/.test(value);
+  const isFromSignal = isSignalName(given) || (isSignalName(context) && typeof given === 'number');
+  if (given !== null && !isFromSignal) return given;
+  return plainObjectKeys(context).some((name) => name.toLowerCase() === 'drain') ? (context as CloseOptions) : {};
+}
+
+/** @throws BAD_OPTION, BAD_TIMEOUT */
+export function checkCloseOptions(context: ContextLike, options: CloseOptions): void {
   const isObject = typeof options === 'object';
-  for (const name of isObject ? Object.keys(options) : [String(options)]) {
+  for (const name of isObject ? Object.keys(options) : [toDisplayText(options)]) {
     if (isObject && name === 'drain') continue;
     throw badOptionError(context, `close() takes { drain } in ms as its only option, but got ${name}`);
   }
   if (isPresent(options.drain)) checkDuration(context, ErrorCode.BAD_TIMEOUT, 'drain', options.drain, 0);
-  return options;
 }
 
 /** Checks the shape, because a signal from another realm is not an instance of this realm's class. */

@@ -17,6 +17,10 @@ export function isPresent<T>(value: T): value is NonNullable<T> {
   return value !== undefined && value !== null;
 }
 
+export function isDuration(value: number, min: number, max = MAX_TIMER_MS): boolean {
+  return Number.isInteger(value) && value >= min && value <= max;
+}
+
 /**
  * Checks a duration in whole milliseconds.
  *
@@ -33,7 +37,7 @@ export function checkDuration(
   label = name,
   max = MAX_TIMER_MS,
 ): void {
-  if (Number.isInteger(value) && value >= min && value <= max) return;
+  if (isDuration(value, min, max)) return;
   const orInfinity = name === 'timeout' ? ', or Infinity' : '';
   const expected = `a whole number of ms from ${min} to ${max}${orInfinity}`;
   throw badArgumentError(context, code, name, value, expected, label);

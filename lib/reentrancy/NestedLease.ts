@@ -9,7 +9,7 @@ import type { Lease } from '../lease/Lease';
 import {
   type ReleaseOutcome,
   type ReleaseOptions,
-  releaseArgumentError,
+  parseKeepFor,
   type LeaseStatus,
   buildLeaseStatus,
 } from '../lease/leaseData';
@@ -96,15 +96,14 @@ export class NestedLease implements Lease {
   }
 
   async release(options?: ReleaseOptions | null): Promise<ReleaseOutcome> {
-    const error = releaseArgumentError(options, []);
-    if (error !== null) throw error;
-    if (this.#outcome !== null) return this.#outcome;
     const isValid = this.isValid();
-    if (isValid && typeof options?.keepFor === 'number')
+    if (this.#outcome === null) {
+      // The lock stays with the enclosing holder, which is what `handed-over` means here.
+      this.#outcome = { kind: isValid ? 'handed-over' : 'lost', masters: [] };
+      this.#end();
+    }
+    if (parseKeepFor(this.#context, options, []) !== null && isValid)
       throw nestedLeaseError(this.#context, this.keys, 'release({ keepFor })');
-    // The lock stays with the enclosing holder, which is what `handed-over` means here.
-    this.#outcome = { kind: isValid ? 'handed-over' : 'lost', masters: [] };
-    this.#end();
     return this.#outcome;
   }
 

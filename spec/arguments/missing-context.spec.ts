@@ -96,7 +96,7 @@ describe('A call that omits its context', () => {
     await thrownBy(lock.close(untyped({ drain: -1 })), BadRequestException, 'BAD_TIMEOUT');
     await thrownBy(lock.close(untyped({ Drain: 5000 })), ConfigException, 'BAD_OPTION');
 
-    expect(lock.isOpen()).to.equal(true);
+    expect(lock.isOpen()).to.equal(false);
   });
 
   it('is not suspected when close gets an unusual context', async () => {

@@ -56,13 +56,19 @@ describe('A lease that is released with keepFor', () => {
     expect(answers.filter(({ answer }) => answer === 'kept')).to.have.length.at.least(2);
   });
 
-  it('stays held after an invalid keepFor, and is reported as lost if its key was deleted', async () => {
+  it('is released before an invalid keepFor is reported', async () => {
+    const lock = await open();
+    for (const keepFor of [9, 1.5, NaN, 2 ** 31]) {
+      const lease = await lock.acquireLease('123', 'key', LONG, { autoRenew: true, timeout: 10_000 });
+      await thrownBy(lease.release({ keepFor }), BadRequestException, 'BAD_TTL');
+      expect(lease.isValid()).to.equal(false);
+      expect((await lease.release()).kind).to.equal('released');
+    }
+  });
+
+  it('is reported as lost if its key was deleted', async () => {
     const lock = await open();
     const lease = await lock.acquireLease('123', 'key', LONG);
-    for (const keepFor of [0, 9, 1.5, 2 ** 31]) {
-      await thrownBy(lease.release({ keepFor }), BadRequestException, 'BAD_TTL');
-    }
-    expect(lease.isValid()).to.equal(true);
     await Promise.all(masters.map((master) => master.command('DEL', 'key')));
     expect((await lease.release({ keepFor: LONG })).kind).to.equal('lost');
   });

@@ -28,7 +28,7 @@ describe('The options of a release', () => {
       const { message } = await thrownBy(release(...args), ConfigException, 'BAD_OPTION');
 
       expect(message).to.match(/write release\(\{ keepFor: ms \}\)$/);
-      expect(lease.isValid()).to.equal(true);
+      expect(lease.isValid()).to.equal(false);
     });
   }
 

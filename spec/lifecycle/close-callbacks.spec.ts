@@ -249,14 +249,15 @@ describe('A holder whose instance is closed', () => {
     });
   });
 
-  it('is unaffected if close rejects its options', async () => {
+  it('is closed even if close rejects its options', async () => {
     const lock = await open();
     const close = lock.close.bind(lock) as (...args: unknown[]) => Promise<unknown>;
     for (const options of [{ timeout: 10 }, 10]) {
       await thrownBy(close('123', options), ConfigException, 'BAD_OPTION');
+      expect(lock.isOpen()).to.equal(false);
     }
     await thrownBy(close('123', { drain: -1 }), BadRequestException, 'BAD_TIMEOUT');
-    expect(lock.isOpen()).to.equal(true);
+    await lock.open();
     await lock.close('123', { drain: null });
     expect(lock.isOpen()).to.equal(false);
   });
