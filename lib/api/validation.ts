@@ -35,8 +35,9 @@ function checkKey(context: ContextLike, key: string): number {
 /**
  * Checks one key, or several that are acquired together.
  *
- * @returns a frozen copy. The caller could change its own array later, and leases and diagnostics expose this one
- * @throws BAD_KEY, also for an empty list, a duplicate, or too many keys
+ * @returns a frozen copy that has each key once. The caller could change its own array later, and leases and diagnostics
+ * expose this one
+ * @throws BAD_KEY, also for an empty list or too many keys
  */
 export function checkKeys(context: ContextLike, keys: string | readonly string[]): readonly string[] {
   if (typeof keys === 'string') {
@@ -46,20 +47,15 @@ export function checkKeys(context: ContextLike, keys: string | readonly string[]
   if (!Array.isArray(keys) || keys.length === 0) {
     throw badKey(context, toDisplayText(keys), 'a string or a non-empty list of strings');
   }
-  if (keys.length > MAX_KEY_COUNT) {
-    throw badKeyList(context, `${keys.length} keys long`, `at most ${MAX_KEY_COUNT} keys long`);
+  const distinct = [...new Set(keys as readonly string[])];
+  if (distinct.length > MAX_KEY_COUNT) {
+    throw badKeyList(context, `${distinct.length} keys long`, `at most ${MAX_KEY_COUNT} keys long`);
   }
-  const seen = new Set<string>();
-  let bytes = 0;
-  for (const key of keys as readonly string[]) {
-    bytes += checkKey(context, key);
-    if (seen.has(key)) throw badKeyList(context, `a list with "${key}" twice`, 'free of duplicates');
-    seen.add(key);
-  }
+  const bytes = distinct.reduce((sum, key) => sum + checkKey(context, key), 0);
   if (bytes > MAX_TOTAL_KEY_BYTES) {
     throw badKeyList(context, `${bytes} bytes long`, `at most ${MAX_TOTAL_KEY_BYTES} bytes long`);
   }
-  return Object.freeze([...seen]);
+  return Object.freeze(distinct);
 }
 
 /**

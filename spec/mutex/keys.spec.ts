@@ -72,9 +72,17 @@ describeOnMasters('A lease on several keys', (fixture) => {
     for (const lock of instances) expect(lock.getStatus()).to.include({ held: 0, waiters: 0 });
   });
 
-  it('is rejected with no key, a duplicate key or an invalid key', async () => {
+  it('locks a key once if it is listed several times', async () => {
+    const [lock, other] = [await open(), await open()];
+    const lease = await lock.mutex(['b', 'a', ...Array<string>(1000).fill('b')]).acquire({ ttl: LONG });
+    expect(lease.keys).to.eql(['b', 'a']);
+    expect(await other.tryAcquireLease('123', ['b', 'b'], LONG)).to.equal(null);
+    expect((await lease.release()).kind).to.equal('released');
+  });
+
+  it('is rejected with no key or an invalid key', async () => {
     const lock = await open();
-    for (const keys of [[], ['a', 'a'], ['a', 'b', 'a'], ['a', ''], [''], ['a', 1], null, { length: 1 }]) {
+    for (const keys of [[], ['a', ''], [''], ['a', 1], null, { length: 1 }]) {
       const wrong = keys as readonly string[];
       for (const call of [
         () => lock.tryAcquireLease('123', wrong, LONG),
