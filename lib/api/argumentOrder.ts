@@ -6,7 +6,7 @@ import { BadRequestException, ConfigException } from 'pip-services4-commons-node
 import { toDisplayText } from '../contract/argumentChecks';
 import { type ContextLike, plainObjectKeys, traceIdOf } from '../contract/Context';
 import { ErrorCode } from '../contract/ErrorCode';
-import { printable } from '../contract/printable';
+import { printable, quoteKey } from '../contract/printable';
 import type { LeaseHandover } from '../lease/leaseData';
 import type { AdoptOptions } from './options';
 import { checkKeys } from './validation';
@@ -60,7 +60,7 @@ export function parseListArguments(args: readonly unknown[]): {
   checkKeys(context, [pattern]);
   // `list('*')` is accepted, because it returns what its caller expects.
   if (typeof context !== 'string' || context === '*' || !/[*?[]/.test(context)) return { context, pattern };
-  const message = `list() takes a string as a trace id: write list({ pattern: ${JSON.stringify(context)} })`;
+  const message = `list() takes a string as a trace id: write list({ pattern: ${quoteKey(context)} })`;
   throw new BadRequestException(undefined, ErrorCode.BAD_KEY, message);
 }
 

@@ -1,6 +1,7 @@
 /** Creates the errors for invalid settings, and holds the advice that several of them share. */
 import { ConfigException } from 'pip-services4-commons-node';
 import { ErrorCode } from './ErrorCode';
+import { printable } from './printable';
 
 /**
  * Creates the error for one setting, or for the whole configuration if `key` is empty. The code is BAD_OPTION for
@@ -15,7 +16,8 @@ export function configError(
   details: Readonly<Record<string, string>> = {},
 ): ConfigException {
   const code = key === '' || /^options(?:\.|$)/.test(key) ? ErrorCode.BAD_OPTION : ErrorCode.BAD_CONNECTION;
-  const exception = new ConfigException(undefined, code, `${key === '' ? 'The configuration' : key} ${problem}`);
+  const message = printable(`${key === '' ? 'The configuration' : key} ${problem}`);
+  const exception = new ConfigException(undefined, code, message);
   for (const [name, detail] of Object.entries({ key, ...details })) exception.withDetails(name, detail);
   return exception;
 }
