@@ -62,6 +62,14 @@ export function readConfigFile(file: string): RedisLockConfigSource {
   const text = readText(file, fileError);
   if (hasTooManyTokens(text))
     throw fileError('has too many entries for a configuration. Check that it is the right file');
+  if (/^(?:export +)?\w+=/.test(text.split('\n').find((line) => /^\s*[^\s#]/.test(line)) ?? '')) {
+    throw fileError(
+      'has NAME=value lines, like an env file, and not YAML or JSON. To name the masters in the environment, export REDLOCK_CONNECTIONS and omit --config',
+    );
+  }
+  const spaceLine = nonBreakingSpaceLine(text);
+  if (spaceLine !== null)
+    throw fileError(`has a non-breaking space on line ${spaceLine}. Replace it with an ordinary space`);
   const commentLine = jsonCommentLine(text);
   if (commentLine !== null) {
     throw fileError(
@@ -180,6 +188,24 @@ function jsonCommentLine(text: string): number | null {
   // Strings, YAML comments and unquoted URIs are matched too, so that the slashes in them are skipped.
   for (const match of text.matchAll(/"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|#.*|\w:\/\/[^\s,]*|(\/[/*])/g)) {
     if (match[1] !== undefined) return text.slice(0, match.index).split('\n').length;
+  }
+  return null;
+}
+
+/**
+ * Finds a non-breaking space where the syntax needs a space, as in text that was copied from a web page. YAML would make it
+ * part of a key or a value, and the setting would be lost or changed. Elsewhere in a value, it may be intended.
+ */
+function nonBreakingSpaceLine(text: string): number | null {
+  let offset = 0;
+  for (const token of new Lexer().lex(text)) {
+    // The lexer adds control characters as markers, which are not part of the text.
+    if (!text.startsWith(token, offset)) continue;
+    // The next character is included, because a key's colon is a token of its own.
+    const source = /^["'#]/.test(token) ? '' : text.slice(offset, offset + token.length + 1);
+    const match = /(?:^-?|\n *|:)[\u00a0\u2007\u202f]|[\u00a0\u2007\u202f][:#]/.exec(source);
+    if (match !== null) return text.slice(0, offset + match.index + match[0].length).split('\n').length;
+    offset += token.length;
   }
   return null;
 }

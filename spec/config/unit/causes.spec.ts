@@ -73,6 +73,11 @@ describe('A configuration file', () => {
     it(`is read in ${title}`, () => expect(parseFile(content).options.keyPrefix).to.equal('café'));
   }
 
+  it('may have a non-breaking space in a comment and within a value', () => {
+    const config = parseFile('# Note:\u00a0shared\nhost: a\npassword: a\u00a0b\noptions:\n  key_prefix: "a:\u00a0b"\n');
+    expect(config.options.keyPrefix).to.equal('a:\u00a0b');
+  });
+
   const causes: [title: string, content: string | Buffer, cause: RegExp][] = [
     ['is empty', '', /empty/],
     ['has only comments', '# host: a\n', /empty/],
@@ -81,6 +86,17 @@ describe('A configuration file', () => {
     ['has a value in Latin-1', Buffer.from(text, 'latin1'), /UTF-8/],
     ['has a value that ends with a colon', 'host: a\npassword: hunter2:\n', /line 2.*quotes/],
     ['has a value that begins with @', 'host: a\npassword: @hunter2\n', /line 2.*quotes/],
+    ['is an env file', '# Redis\nREDLOCK_CONNECTIONS=redis://:hunter2@a\nA=1\n', /env file.*REDLOCK_CONNECTIONS/],
+    ['is a shell script', 'export REDIS_URL="redis://:hunter2@a"\n', /env file.*REDLOCK_CONNECTIONS/],
+    ['has a non-breaking space after a colon', 'host: a\npassword:\u00a0hunter2\n', /non-breaking space on line 2/],
+    ['has a non-breaking space before a colon', 'host: a\ndb\u00a0: 2\n', /non-breaking space on line 2/],
+    ['has a non-breaking space after a dash', 'connections:\n-\u00a0redis://a\n', /non-breaking space on line 2/],
+    [
+      'is indented with non-breaking spaces',
+      'host: a\noptions:\n\u00a0\u00a0ttl: 10\n',
+      /non-breaking space on line 3/,
+    ],
+    ['has a non-breaking space in JSON', '{"host": "a",\n"password":\u00a0"hunter2"}', /non-breaking space on line 2/],
     ['is indented with tabs', 'options:\n\tttl: 10\n', /line 2.*tabs/],
     ['has a duplicate key', 'host: a\ndb: 1\ndb: 2\n', /line 3.*twice/],
     ['has an unknown alias', 'password: *hunter2\n', /alias/],
