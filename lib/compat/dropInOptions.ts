@@ -2,10 +2,13 @@
  * What `settings.options` means for a `Redlock`. The library's parser reads the values. Where an option is not set, the
  * class has defaults of its own, which come closer to the behavior of the `redlock` package.
  */
+import { findCriticalSetting } from '../config/criticalSettings';
 import { DROP_IN, isOptionSet, KNOWN_OPTIONS, type LockOptions, readOptions } from '../config/LockOptions';
 import type { RedisLockOptions } from '../config/RedisLockConfig';
 import { Section } from '../config/Section';
+import { isTlsFlag } from '../config/tls';
 import { configError } from '../contract/configErrors';
+import { ErrorCode } from '../contract/ErrorCode';
 import type { RedlockSettings } from './redlockTypes';
 
 const DEFAULT_SETTINGS: RedlockSettings = {
@@ -26,6 +29,15 @@ const DEFAULT_STALL_TIMEOUT_MS = 15_000;
  */
 const SINGLE_SERVER_TIMEOUT_MS = 5_000;
 
+/** Whether a setting, or a section such as `redisOptions`, may decide where locks are stored, the login, or TLS. */
+function isConnectionSetting(name: string): boolean {
+  // `name` is left out. It may differ for each instance, and the instances would then not share their connections.
+  if (name === 'options' || name === 'name') return false;
+  return (
+    /tls|ssl/i.test(name) || isTlsFlag(name) || [name, `${name}.db`].some((key) => findCriticalSetting(key) !== null)
+  );
+}
+
 export class DropInOptions {
   /** The options as the program passed them. */
   readonly given: RedisLockOptions;
@@ -33,9 +45,16 @@ export class DropInOptions {
   readonly #parsed: LockOptions;
 
   /** @throws ConfigException BAD_OPTION */
-  constructor(options: RedisLockOptions) {
+  constructor(settings: { readonly options?: RedisLockOptions | undefined }) {
+    const options = settings.options ?? {};
     if (typeof options !== 'object') throw configError('options', 'must be an object, such as { node_timeout: 1000 }');
-    this.given = { ...options };
+    // `redlock` ignores unknown settings. One such as `db` or `password` goes to `RedisLock`, which applies or rejects it.
+    const critical = Object.entries(settings).filter(([name]) => isConnectionSetting(name));
+    if (critical.some(([name, value]) => name === 'key_prefix' && value)) {
+      const problem = 'is not a setting of Redlock, and ignoring it could let two processes hold the same lock';
+      throw configError('key_prefix', `${problem}. Use options.key_prefix`).withCode(ErrorCode.BAD_OPTION);
+    }
+    this.given = { ...Object.fromEntries(critical), ...options };
     // `RedisLock` deals with the rest: objects such as the logger, and misspelled names.
     const known = Object.entries(options).filter(([name]) => KNOWN_OPTIONS.includes(name));
     this.#section = Section.from(Object.fromEntries(known), 'options');

@@ -11,8 +11,8 @@ import { Secret } from './MasterEndpoint';
  */
 const PRINTABLE = /^(?:[\w.,;+[\] -]|:\d{1,5}(?!\w)){0,64}$/;
 
-/** Matches a TLS section. Even an empty one, as in `tls: {}`, turns TLS on. */
-const TLS_SECTION_KEY = /(?:^|\.)(?:tls|ssl)$/;
+/** Matches a TLS section. Even an empty one, as in `tls: {}` or `sentinelTLS: {}`, asks for TLS. */
+const TLS_SECTION_KEY = /(?:^|\.|sentinel_?)(?:tls|ssl)$/i;
 
 /** Groups of alternative keys. In an overlay, a value for any key of a group replaces the values of the whole group. */
 const EQUIVALENT_KEYS: readonly (readonly string[])[] = [
@@ -193,4 +193,11 @@ export function redactIfSensitive(value: string): string {
 /** Removes case and separators, so that `retryTimeout`, `retry-timeout` and `RETRY_TIMEOUT` compare equal. */
 export function normalizeKey(key: string): string {
   return key.toLowerCase().replace(/[^a-z0-9.]/g, '');
+}
+
+/** Counts the missing or the extra letters, whichever is more. Order is ignored, so transposed letters cost nothing. */
+export function letterDistance(left: string, right: string): number {
+  const without = (text: string, letters: string): string =>
+    [...letters].reduce((rest, letter) => rest.replace(letter, ''), text);
+  return Math.max(without(left, right).length, without(right, left).length);
 }

@@ -46,7 +46,8 @@ export function toSettings(input: unknown): ConfigSource {
  */
 export function withOptions(settings: ConfigSource, options: object | null): ConfigSource {
   if (options === null) return settings;
-  if (typeof options !== 'object' || 'options' in options)
+  // A list here would be further masters, as in `new RedisLock(a, [b, c])`.
+  if (typeof options !== 'object' || 'options' in options || '0' in options)
     throw configError('options', 'must be an object that directly contains the options, such as { retries: 3 }');
   if (Object.keys(settings).some((key) => /^options(?:\.|$)/.test(key)))
     throw configError('options', 'are set both in the configuration and in the second argument. Set them in one place');

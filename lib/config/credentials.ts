@@ -2,33 +2,44 @@
 import { configError } from '../contract/configErrors';
 import type { ConfigSource } from '../contract/ConfigParams';
 import type { Credentials, EndpointCredentials } from './MasterEndpoint';
-import type { Section } from './Section';
+import { normalizeKey, type Section } from './Section';
 
 export const SENTINEL_AUTH_KEYS: readonly string[] = ['sentinel_username', 'sentinel_password'];
 /** The keys for the credentials of a master and its Sentinels. They are valid in a connection and in a credential. */
 export const AUTH_KEYS: readonly string[] = ['username', 'user', 'password', 'pass', ...SENTINEL_AUTH_KEYS];
 export const CREDENTIAL_KEYS: readonly string[] = ['store_key', ...AUTH_KEYS];
 
+/** The keys of a login in normalized spelling, so that `sentinelPassword` of `ioredis` works. `auth_pass` is from `redis` 3. */
+const AUTH_SPELLINGS = new Map([
+  ...AUTH_KEYS.map((key) => [normalizeKey(key), key] as const),
+  ['authpass', 'password'],
+]);
+
+/** Returns the entry of {@link AUTH_KEYS} that a key stands for, or null. */
+export const authKeyOf = (key: string): string | null => AUTH_SPELLINGS.get(normalizeKey(key)) ?? null;
+
 export function readCredentials(section: Section): EndpointCredentials {
+  const keyOf = (name: string): string =>
+    section.has(name) ? name : (section.keys().find((key) => authKeyOf(key) === name && section.has(key)) ?? name);
   return Object.freeze({
     credentials: Object.freeze({
-      username: section.text('username') ?? section.text('user'),
-      password: section.secret('password') ?? section.secret('pass'),
+      username: section.text(keyOf('username')) ?? section.text(keyOf('user')),
+      password: section.secret(keyOf('password')) ?? section.secret(keyOf('pass')),
     }),
     sentinelCredentials: Object.freeze({
-      username: section.text('sentinel_username'),
-      password: section.secret('sentinel_password'),
+      username: section.text(keyOf('sentinel_username')),
+      password: section.secret(keyOf('sentinel_password')),
     }),
   });
 }
 
 export function hasPassword(section: Section): boolean {
-  return ['password', 'pass', 'sentinel_password'].some((key) => section.has(key));
+  return Object.values(readCredentials(section)).some(({ password }: Credentials) => password !== null);
 }
 
 /**
  * Chooses the credentials for one master, or for its Sentinels. The first source that has a password wins. If it has no
- * username, it takes one from an earlier source, such as the URI `redis://app@host`.
+ * username, it takes one from a source without a password, such as the URI `redis://app@host`.
  *
  * @param sources the candidates, in order of precedence
  * @param path the connection, for messages. They omit the usernames, because the word in `redis://word@host` is often a
@@ -41,17 +52,13 @@ export function chooseCredentials(
   field: keyof EndpointCredentials,
   path: string,
 ): Credentials {
-  let earlierUsername: string | null = null;
-  for (const source of sources) {
-    const { username, password } = source[field];
-    if (password !== null) {
-      if (earlierUsername === null || username === null || earlierUsername === username)
-        return { username: username ?? earlierUsername, password };
-      throw configError(path, 'has two different usernames. Set the username and its password in one place');
-    }
-    earlierUsername ??= username;
-  }
-  if (earlierUsername === null) return { username: null, password: null };
+  const candidates = sources.map((source) => source[field]);
+  const winner = candidates.find(({ password }) => password !== null);
+  const contributors = candidates.filter((candidate) => candidate === winner || candidate.password === null);
+  const [username = null, other] = new Set(contributors.flatMap((candidate) => candidate.username ?? []));
+  if (other !== undefined)
+    throw configError(path, 'has two different usernames. Set the username and its password in one place');
+  if (winner !== undefined || username === null) return { username, password: winner?.password ?? null };
   throw configError(
     path,
     'has a username but no password. Add the password (in a URI, use redis://user:password@host or redis://:password@host)',

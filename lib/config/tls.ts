@@ -35,6 +35,9 @@ const TLS_PROTOCOLS: readonly string[] = ['rediss', 'valkeys', 'tls', 'ssl', 're
 const TLS_WORD = /^(?:use|enable)?(?:tls|ssl)|(?:tls|ssl)$|^secure|^encrypt|^unauthorized$/;
 const DISABLED_VALUES: readonly string[] = ['', 'false', 'no', '0', 'off', 'none', 'disable', 'disabled', 'never'];
 
+/** Whether a value turns its setting off, in any library's spelling. */
+export const isDisabled = (value: string): boolean => DISABLED_VALUES.includes(value.toLowerCase());
+
 /** Whether a key turns TLS on or off, in any spelling: `useTls` is `use_tls`. */
 export function isTlsFlag(key: string): boolean {
   return FLAG_SPELLINGS.includes(normalizeKey(key));
@@ -45,10 +48,14 @@ function requestsTls(section: Section, key: string): boolean {
   const value = section.text(key)?.toLowerCase() ?? '';
   // Skip the name of a credential, which the user chooses and which may be `tls`.
   const setting = key.replace(/^credentials\.[^.]*/, '');
-  if (/(?:^|\.)protocol$/.test(setting)) return TLS_PROTOCOLS.includes(value);
+  if (/(?:^|\.)(?:protocol|scheme)$/i.test(setting)) return TLS_PROTOCOLS.includes(value);
+  // A TLS section asks for TLS whatever it contains. In `tls: { rejectUnauthorized: false }`, only verification is off.
+  const [, inner] = /(?:^|\.|sentinel_?)(?:tls|ssl)\.(.*)$/is.exec(setting) ?? [];
+  if (inner !== undefined)
+    return !isDisabled(section.text(`${key.slice(0, key.length - inner.length)}enabled`) ?? 'true');
   // Split camel case, so that `enableTLS` has the same words as `enable_tls`.
   const snakeCase = setting.replace(/([a-z0-9])([A-Z])/g, '$1_$2').toLowerCase();
-  return snakeCase.split(/[^a-z0-9]+/).some((word) => TLS_WORD.test(word)) && !DISABLED_VALUES.includes(value);
+  return snakeCase.split(/[^a-z0-9]+/).some((word) => TLS_WORD.test(word)) && !isDisabled(value);
 }
 
 /**

@@ -4,11 +4,12 @@ import { IN_QUOTES, configError } from '../contract/configErrors';
 import { type ConfigSource, flattenSettings } from '../contract/ConfigParams';
 import { ErrorCode } from '../contract/ErrorCode';
 import { printable } from '../contract/printable';
-import { AUTH_KEYS, CREDENTIAL_KEYS } from './credentials';
+import { authKeyOf, CREDENTIAL_KEYS } from './credentials';
+import { findCriticalSetting } from './criticalSettings';
 import { SAFETY_DEFAULTS, OPTION_KEYS } from './LockOptions';
 import { labelOf, type MasterEndpoint } from './MasterEndpoint';
 import { DEFAULT_PORT } from './redisUri';
-import { type Section, normalizeKey } from './Section';
+import { type Section, letterDistance, normalizeKey } from './Section';
 import { isTlsFlag } from './tls';
 
 /**
@@ -29,8 +30,8 @@ const MISUSED_OBJECTS = new Map([
   ],
 ]);
 
-function isKnown(key: string, known: readonly string[]): boolean {
-  if (known.includes(key.replace(LIST_ENTRY, '$1$2'))) return true;
+export function isKnown(key: string, known: readonly string[]): boolean {
+  if (known.includes(authKeyOf(key) ?? key.replace(LIST_ENTRY, '$1$2'))) return true;
   return known.includes('tls') && isTlsFlag(key);
 }
 
@@ -52,14 +53,11 @@ export function unknownKeyWarnings(
   // Skip keys without a value. One may be the tail of a password that `ConfigParams.fromString` split at a `;`.
   const filled = section.keys().filter((key) => section.has(key));
   const ignored = filled.filter((key) => !isKnown(reportedName(key), known));
-  if (known !== CREDENTIAL_KEYS) for (const key of ignored) rejectMisspeltSetting(section, key, [...known, ...options]);
+  if (known !== CREDENTIAL_KEYS) for (const key of ignored) rejectMisspeltOption(section, key, [...known, ...options]);
   return [...new Set(ignored.map(reportedName))].map((name) => {
     const [first = name] = name.split('.');
     const problem = MISUSED_OBJECTS.get(first);
     if (problem !== undefined) return `${section.fullKey(first)} is ignored because ${problem}`;
-    if (section.path === 'options' && ['credential', 'credentials', ...AUTH_KEYS].includes(first)) {
-      return `${printable(section.fullKey(name))} is ignored, so the lock does not authenticate with it. Put it beside the connections, as in new RedisLock({ connections, credential: { username, password } })`;
-    }
     const option = options.find((candidate) => normalizeKey(candidate) === normalizeKey(name));
     const suggestion = option === undefined ? closestKey(name, known) : `options.${option}`;
     const generalAdvice =
@@ -116,7 +114,7 @@ const FOREIGN_NAMES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Rejects a setting that decides which lock a key names if it was not parsed as a single value. YAML reads
+ * Rejects a setting that affects mutual exclusion, the login or TLS if it was not parsed as a single value. YAML reads
  * `key_prefix: {billing}` as a section, and `{ db:2 }` as a key without a value. The default would silently apply in
  * both cases, and this process would not exclude those that have the intended value.
  *
@@ -129,7 +127,10 @@ export function rejectMalformedSettings(section: Section): void {
   for (const key of section.keys()) {
     const [, name = '', separator] = /^([\w-]+)\s*([.:=])/.exec(key) ?? [];
     const word = FOREIGN_NAMES.get(normalizeKey(name)) ?? name;
-    const isConnectionKey = hasAddress && SAFETY_CONNECTION_KEYS.has(section.path === '' ? name : word.toLowerCase());
+    const isConnectionKey =
+      separator === '.'
+        ? hasAddress && SAFETY_CONNECTION_KEYS.has(section.path === '' ? name : word.toLowerCase())
+        : isTlsFlag(name) || !['key_prefix', undefined].includes(findCriticalSetting(name)?.name);
     if (!isConnectionKey && ![...SAFETY_OPTIONS.keys()].some((option) => normalizeKey(option) === normalizeKey(word)))
       continue;
     const problem =
@@ -174,6 +175,7 @@ export function strayCharacterWarnings(setting: string, prefix: string): readonl
   const causes: readonly (readonly [RegExp, string])[] = [
     [/[\r\n]/, 'contains a line break'],
     [IN_QUOTES, 'includes quotes, perhaps left over from an env file'],
+    [/^\u00a0|\u00a0$/, 'begins or ends with a non-breaking space'],
     [/^\s|\s$/, 'begins or ends with white space'],
   ];
   const [, cause] = causes.find(([pattern]) => pattern.test(prefix)) ?? [];
@@ -204,29 +206,22 @@ export function strayPasswordWarnings(master: MasterEndpoint): readonly string[]
 }
 
 /**
- * Rejects an unknown key that looks like a misspelt safety setting, unless its value is the default anyway. Ignoring it
+ * Rejects an unknown key that looks like a misspelt safety option, unless its value is the default anyway. Ignoring it
  * could let two services hold the same lock. Correcting it would be unsafe too, because during a rolling update the
  * older processes would still ignore it.
  *
  * @param known the other valid keys, one of which may be a closer match
- * @throws ConfigException BAD_OPTION or BAD_CONNECTION
+ * @throws ConfigException BAD_OPTION
  */
-function rejectMisspeltSetting(section: Section, key: string, known: readonly string[]): void {
-  const name = key.slice(key.lastIndexOf('.') + 1);
-  const word = FOREIGN_NAMES.get(normalizeKey(name)) ?? normalizeKey(name);
-  // Connection keys must match exactly. They are so short that `proto` would pass for a misspelling of `port`.
-  const isConnectionKey = SAFETY_CONNECTION_KEYS.has(word);
-  // For a key such as `conection.port`, the whole connection is missing, which `open` reports as NO_CONNECTION.
-  if (isConnectionKey && section.path === '' && key !== name) return;
-  const intended = isConnectionKey ? word : (closestKey(word, [...known, ...SAFETY_OPTIONS.keys()]) ?? '');
-  const defaultValue = (isConnectionKey ? SAFETY_CONNECTION_KEYS : SAFETY_OPTIONS).get(intended);
+function rejectMisspeltOption(section: Section, key: string, known: readonly string[]): void {
+  const name = normalizeKey(key.slice(key.lastIndexOf('.') + 1));
+  const intended = closestKey(FOREIGN_NAMES.get(name) ?? name, [...known, ...SAFETY_OPTIONS.keys()]) ?? '';
+  const defaultValue = SAFETY_OPTIONS.get(intended);
   if (defaultValue === undefined || section.text(key)?.toLowerCase() === String(defaultValue)) return;
-  const inConnection = section.path === 'options' ? `connection.${intended}` : section.fullKey(intended);
-  const correctKey = isConnectionKey ? inConnection : `options.${intended}`;
   throw configError(
     section.fullKey(key),
-    `is not a known setting, and ignoring it could let two processes hold the same lock. Use ${correctKey}`,
-  ).withCode(isConnectionKey ? ErrorCode.BAD_CONNECTION : ErrorCode.BAD_OPTION);
+    `is not a known setting, and ignoring it could let two processes hold the same lock. Use options.${intended}`,
+  ).withCode(ErrorCode.BAD_OPTION);
 }
 
 /** Returns the known key that is most similar to `key`, or null if more than about a quarter of the letters differ. */
@@ -236,11 +231,4 @@ function closestKey(key: string, known: readonly string[]): string | null {
   const distances = known.map((name) => letterDistance(spelling, normalizeKey(name)));
   const minDistance = Math.min(...distances);
   return minDistance <= maxDistance ? (known[distances.indexOf(minDistance)] ?? null) : null;
-}
-
-/** Counts the missing or the extra letters, whichever is more. Order is ignored, so transposed letters cost nothing. */
-function letterDistance(left: string, right: string): number {
-  const without = (text: string, letters: string): string =>
-    [...letters].reduce((rest, letter) => rest.replace(letter, ''), text);
-  return Math.max(without(left, right).length, without(right, left).length);
 }

@@ -50,7 +50,7 @@ describe('The connections in a configuration', () => {
       ['0 a:6379'],
     ],
     ['connection when connections is empty', { connection: { host: 'b' }, connections: [] }, ['connection b:6379']],
-    ['a section if the top level also has a host', { host: 'b', connection: { host: 'a' } }, ['connection a:6379']],
+    ['a section if the top level has the same host', { host: 'a', connection: { host: 'a' } }, ['connection a:6379']],
     [
       'a bare and a bracketed IPv6 host',
       { connections: [{ host: '::1' }, { host: '[::2]' }] },
@@ -119,7 +119,7 @@ describe('The connections in a configuration', () => {
       }
       const shadowed = { ...connection, host: blank, uri: 'redis://u:p@b' };
       expect(await namesAndAddresses({ connection: shadowed })).to.deep.equal(['connection b:6379']);
-      expect(await namesAndAddresses({ ...connection, connections: ['redis://b'] })).to.deep.equal(['0 b:6379']);
+      expect(await namesAndAddresses({ ...connection, connections: ['redis://a'] })).to.deep.equal(['0 a:6379']);
       expect(await namesAndAddresses({ connections: blank, connection: blank, host: 'a' })).to.deep.equal([
         'connection a:6379',
       ]);

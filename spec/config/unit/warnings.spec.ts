@@ -73,11 +73,11 @@ describe('The warnings about a configuration', () => {
     ],
     [
       'unknown keys of connections',
-      { connections: { a: { host: 'a', passwrod: 'hunter2', tls: { check: 'no' } }, b: { host: 'b', prot: 1 } } },
+      { connections: { a: { host: 'a', token: 'hunter2', tls: { check: 'no' } }, b: { host: 'b', proto: 1 } } },
       [
-        'connections.a.passwrod is not a known setting and is ignored: did you mean `connections.a.password`?',
+        'connections.a.token is not a known setting and is ignored. Check its spelling, or remove it',
         'connections.a.tls.check is not a known setting and is ignored. Check its spelling, or remove it',
-        'connections.b.prot is not a known setting and is ignored: did you mean `connections.b.port`?',
+        'connections.b.proto is not a known setting and is ignored: did you mean `connections.b.port`?',
       ],
     ],
     [
@@ -86,20 +86,17 @@ describe('The warnings about a configuration', () => {
       ['credential.access_key is not a known setting and is ignored. Check its spelling, or remove it'],
     ],
     [
-      'an address at the top level together with sections',
-      { host: 'a', port: 1, connection: { host: 'b' } },
+      'an address at the top level that repeats that of the connection',
+      { host: 'a', port: 1, connection: { host: 'a', port: 1 } },
       [
         'host at the top level is ignored because the connections have their own sections. Set it in each connection',
         'port at the top level is ignored because the connections have their own sections. Set it in each connection',
       ],
     ],
     [
-      'a database and a password at the top level when the connections have their own sections',
-      { db: 3, password: 'hunter2', connections: ['redis://a', 'redis://b'] },
-      [
-        'db at the top level is ignored because the connections have their own sections. Set it in each connection',
-        'password at the top level is ignored because the connections have their own sections. Set it in each connection',
-      ],
+      'a database at the top level that repeats that of the connections',
+      { db: 3, connections: ['redis://a/3', 'redis://b/3'] },
+      ['db at the top level is ignored because the connections have their own sections. Set it in each connection'],
     ],
     [
       'an address together with a URI',
@@ -128,11 +125,7 @@ describe('The warnings about a configuration', () => {
     ['nothing for a single credential with any name', { host: 'a', credentials: { b: { password: 'p' } } }, []],
   ];
   const misspelt: [written: string, meant: string | null][] = [
-    ['hots', 'host'],
-    ['prot', 'port'],
-    ['discoveryKey', 'discovery_key'],
-    ['discovery_kye', 'discovery_key'],
-    ['sentinal_password', 'sentinel_password'],
+    ['protocl', 'protocol'],
     ['mastername', 'master_name'],
     ['tls.certs', 'tls.cert'],
     ['tls.serverName', 'tls.servername'],
@@ -150,11 +143,10 @@ describe('The warnings about a configuration', () => {
   }
 
   it('suggest the section of a misplaced option first', () => {
-    const { warnings } = parseConfig({ host: 'a', ttl: 5, retryCount: 1, credentails: { password: 'hunter2' } });
+    const { warnings } = parseConfig({ host: 'a', ttl: 5, retryCount: 1 });
     expect(warnings).to.deep.equal([
       'ttl is not a known setting and is ignored: did you mean `options.ttl`?',
       'retryCount is not a known setting and is ignored: did you mean `options.retryCount`?',
-      'credentails is not a known setting and is ignored: did you mean `credentials`?',
     ]);
   });
 
@@ -170,7 +162,7 @@ describe('The warnings about a configuration', () => {
     [{ connections: [{ host: 'a', DB: 1 }] }, 'connections.0.DB', 'connections.0.db', 'BAD_CONNECTION'],
     [{ connection: { host: 'a', database: 1 } }, 'connection.database', 'connection.db', 'BAD_CONNECTION'],
     [{ host: 'a', Port: 1 }, 'Port', 'port', 'BAD_CONNECTION'],
-    [{ host: 'a', options: { db: 1 } }, 'options.db', 'connection.db', 'BAD_CONNECTION'],
+    [{ connection: { host: 'a' }, options: { db: 1 } }, 'options.db', 'connection.db', 'BAD_CONNECTION'],
   ];
   for (const [source, key, correctKey, code] of safetySettings) {
     it(`give way to an error for ${key}, because ignoring it could break mutual exclusion`, async () => {

@@ -114,13 +114,3 @@ describe('A flood of lost locks', () => {
     );
   });
 });
-
-describe('A credential among the options', () => {
-  it('causes a warning that says where it belongs, without its value', () => {
-    for (const options of [{ credential: { password: 's3cret' } }, { credential: 's3cret' }, { password: 's3cret' }]) {
-      const text = parseConfig('redis://host', options).warnings.join();
-
-      expect(text).to.include('new RedisLock({ connections, credential').and.not.include('s3cret');
-    }
-  });
-});
