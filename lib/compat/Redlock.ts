@@ -87,7 +87,7 @@ export class Redlock extends (EventEmitter as new () => RedlockEvents) {
         'new Redlock() does not support custom scripts, because this library runs its own. Remove the third argument.',
       );
     }
-    this.#options = new DropInOptions(settings.options ?? {});
+    this.#options = new DropInOptions(settings);
     this.settings = this.#options.completeSettings(settings);
     // Report a wrong configuration early. But `redlock` accepts mocks as long as nothing is locked, so this class must too.
     if ([...this.clients].every(isRealClient)) sharedLockFor(this.clients, this.#options);
