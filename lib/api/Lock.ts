@@ -68,7 +68,7 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
    *
    * @param config one URI, several separated by commas, a list of URIs or clients, or a configuration object. Omit it to
    *   call {@link configure} later
-   * @param options the `options` section, if `config` has none. A `credential` is not an option, and belongs in `config`
+   * @param options the `options` section, if `config` has none
    * @throws `BAD_OPTION` or `BAD_CONNECTION` if a setting is invalid. The message names the setting
    */
   constructor(config: RedisLockConfigSource | null = null, options: (RedisLockOptions & RetrySettings) | null = null) {
