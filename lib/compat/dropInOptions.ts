@@ -32,7 +32,7 @@ const SINGLE_SERVER_TIMEOUT_MS = 5_000;
 /** Whether a setting, or a section such as `redisOptions`, may decide where locks are stored, the login, or TLS. */
 function isConnectionSetting(name: string): boolean {
   // `name` is left out. It may differ for each instance, and the instances would then not share their connections.
-  if (name === 'options' || name === 'name') return false;
+  if (name in DEFAULT_SETTINGS || name === 'options' || name === 'name') return false;
   return (
     /tls|ssl/i.test(name) || isTlsFlag(name) || [name, `${name}.db`].some((key) => findCriticalSetting(key) !== null)
   );

@@ -113,6 +113,17 @@ describe('The warnings about a configuration', () => {
       ],
     ],
     [
+      'a database that the URI overrides',
+      {
+        connections: [
+          { uri: 'redis://a/1', db: 2 },
+          { uri: 'redis://b/2', db: 2 },
+          { uri: 'redis://c', db: 2 },
+        ],
+      },
+      ['connections.0.db is ignored because the URI names database 1. Remove one of them'],
+    ],
+    [
       'a named credential that matches no connection',
       { connections: { a: { host: 'a' } }, credentials: { a: { password: 'p' }, b: { password: 'p' } } },
       ['credentials.b is ignored because no connection has the same name. Rename or remove it'],
