@@ -4,10 +4,12 @@
  */
 import { configError } from '../contract/configErrors';
 import { ErrorCode } from '../contract/ErrorCode';
+import type { InjectedClient } from './clients';
 import { readClientSettings } from './clientSettings';
 import { CONNECTION_KEYS, type ConnectionConfig } from './ConnectionConfig';
 import { readCredentials } from './credentials';
 import { findCriticalSetting, type CriticalSetting } from './criticalSettings';
+import type { RedisTarget } from './MasterEndpoint';
 import { DEFAULT_PORT } from './redisUri';
 import type { Section } from './Section';
 import { isDisabled } from './tls';
@@ -43,19 +45,24 @@ export function rejectIgnoredSettings(
   }
 }
 
+function valuesOfClient(client: InjectedClient): Values {
+  const { host, port, path, db, name, sentinels, username, password } = readClientSettings(client.unwrap(), '');
+  const role = sentinels ? 'master' : undefined;
+  return { host, port, path, db, role, master_name: name, username: username ?? 'default', password };
+}
+
+function valuesOfTarget(target: RedisTarget): Values {
+  if (target.kind === 'tcp') return { host: target.host, port: target.port };
+  if (target.kind === 'unix') return { path: target.path };
+  return target.kind === 'sentinel' ? { master_name: target.masterName, role: 'master' } : {};
+}
+
 function valuesOf({ section, endpoint, client, tls }: ConnectionConfig, credentials: readonly Section[]): Values {
-  if (client !== undefined) {
-    const { host, port, path, db, name, sentinels, username, password } = readClientSettings(client.unwrap(), '');
-    const role = sentinels ? 'master' : undefined;
-    return { host, port, path, db, role, master_name: name, username: username ?? 'default', password };
-  }
+  if (client !== undefined) return valuesOfClient(client);
   const shared = credentials.length === 1 ? credentials.map(readCredentials) : [];
   const logins = [...(endpoint?.credentialSources ?? []), ...shared].map((source) => source.credentials);
-  const target = endpoint?.target;
   return {
-    ...(target?.kind === 'tcp' && { host: target.host, port: target.port }),
-    ...(target?.kind === 'unix' && { path: target.path }),
-    ...(target?.kind === 'sentinel' && { master_name: target.masterName, role: 'master' }),
+    ...(endpoint && valuesOfTarget(endpoint.target)),
     uri: section.text('uri') ?? section.text('url'),
     db: endpoint?.db,
     tls: tls !== null,

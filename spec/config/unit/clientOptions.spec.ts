@@ -85,7 +85,7 @@ const CRITICAL = {
 const FUNCTIONS = ['Connector', 'dnsLookup', 'resolveSrv'] as const;
 
 /** `name` and `role` matter only with Sentinels, and `protocol` is a version of RESP here. They have their own tests. */
-const SPECIAL = ['name', 'role', 'protocol'] as const;
+type Special = 'name' | 'role' | 'protocol';
 
 // prettier-ignore
 const HARMLESS = [
@@ -106,7 +106,7 @@ const HARMLESS = [
   'subscriberNodeRole', 'topologyRefreshOnReconnectionAttemptStrategy', 'updateSentinels', 'useReplicas',
 ] as const;
 
-type Listed = keyof typeof CRITICAL | (typeof FUNCTIONS | typeof SPECIAL | typeof HARMLESS)[number];
+type Listed = keyof typeof CRITICAL | Special | (typeof FUNCTIONS | typeof HARMLESS)[number];
 type Option = keyof (RedisOptions & ClusterOptions & RedisClientOptions & RedisClusterOptions & RedisSentinelOptions);
 /** The type check fails, and names the option, when a client gains one that the lists above lack. */
 export const UNLISTED: Record<Exclude<Option, Listed>, never> = {};
