@@ -15,6 +15,8 @@ import { Timer } from '../time/Timer';
 
 /** The keys of one call may have a megabyte, and a collector rejects a whole batch of spans that is too large. */
 const MAX_KEY_LENGTH = 1_024;
+/** An error message quotes the keys too. */
+const MAX_MESSAGE_LENGTH = 4_096;
 
 /** A lease that is in use reports its own expiry, with a reason. This delay lets it do so first. */
 const EXPIRY_GRACE_MS = 100;
@@ -108,7 +110,10 @@ export function endHold(lease: object, outcome: Promise<{ readonly kind: string 
 
 /** Like {@link endSpan}, it ignores the errors of the application's span processors, which must not break locking. */
 function startSpan(name: string, { keys, kind }: TracedWait, parent: Context): Span | null {
-  const attributes: Attributes = { 'redlock.key': keys.join(', ').slice(0, MAX_KEY_LENGTH), 'redlock.kind': kind.name };
+  const attributes: Attributes = {
+    'redlock.key': spanText(keys.join(', '), MAX_KEY_LENGTH),
+    'redlock.kind': kind.name,
+  };
   try {
     return trace.getTracer(PACKAGE).startSpan(name, { attributes }, parent);
   } catch {
@@ -121,10 +126,16 @@ function endSpan(span: Span, { outcome, error }: Ending): void {
     span.setAttribute('redlock.outcome', outcome);
     if (error !== undefined) {
       span.setAttribute('error.type', isLockError(error) ? error.code : 'LOCK_LOST');
-      span.setStatus({ code: SpanStatusCode.ERROR, message: typeof error === 'string' ? error : error.message });
+      const message = spanText(typeof error === 'string' ? error : error.message, MAX_MESSAGE_LENGTH);
+      span.setStatus({ code: SpanStatusCode.ERROR, message });
     }
     span.end();
   } catch {
     // See `startSpan`.
   }
+}
+
+/** The cut may split a surrogate pair. Half of one is not valid UTF-8, for which a collector may also reject the batch. */
+function spanText(text: string, maxLength: number): string {
+  return text.slice(0, maxLength).replaceAll(/\p{Surrogate}/gu, '\ufffd');
 }

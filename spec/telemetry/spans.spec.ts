@@ -224,4 +224,16 @@ describe('The OpenTelemetry spans', () => {
       expect(lock.getStatus().held).to.equal(0);
     });
   }
+
+  it('have bounded and valid text, whatever the keys', async () => {
+    const keys = Array.from({ length: 100 }, (_, index) => `${String(index).padStart(3, '0')}${'📦'.repeat(600)}`);
+    await lock.mutex(keys).acquire();
+    await rejectionOf(lock.mutex(keys).acquire({ timeout: 0 }));
+    const { attributes, status } = sdk.spans(WAIT).at(-1) as ReadableSpan;
+
+    expect(attributes['redlock.key']).to.equal(`000${'📦'.repeat(510)}\ufffd`);
+    expect(status.message)
+      .to.have.length.within(1, 4_096)
+      .and.not.match(/\p{Surrogate}/u);
+  });
 });
