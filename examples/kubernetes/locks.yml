@@ -35,6 +35,13 @@ spec:
     metadata:
       labels: { app: locks }
     spec:
+      # 999 is the user `redis` of the image. A new volume belongs to root, so Redis can write to it only through fsGroup.
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 999
+        runAsGroup: 999
+        fsGroup: 999
+        seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -55,6 +62,12 @@ spec:
             - --maxmemory-policy
             - noeviction
           ports: [{ name: redis, containerPort: 6379 }]
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
+          # There are no limits, because a master that is throttled or killed misses votes.
+          resources:
+            requests: { cpu: 100m, memory: 128Mi }
           env:
             - name: PROBE_PASSWORD
               valueFrom:

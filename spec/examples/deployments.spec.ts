@@ -13,11 +13,14 @@ import { findProgram, ROOT } from './programs';
 
 interface StatefulSet {
   readonly podManagementPolicy?: string;
-  readonly template: { readonly spec: { readonly containers: readonly [Container] } };
+  readonly template: {
+    readonly spec: { readonly securityContext?: object; readonly containers: readonly [Container] };
+  };
 }
 
 interface Container {
   readonly args: readonly string[];
+  readonly securityContext?: object;
   readonly env?: readonly { readonly name: string }[];
   readonly readinessProbe: { readonly exec: { readonly command: readonly string[] } };
 }
@@ -66,7 +69,7 @@ async function expectLocksToSurviveRestart(servers: readonly RedisServer[], crea
 describe('examples/kubernetes/locks.yml', () => {
   const documents = parseAllDocuments(read('examples/kubernetes/locks.yml'));
   const { spec } = documents.find((item) => item.get('kind') === 'StatefulSet')?.toJS() as { spec: StatefulSet };
-  const [{ args, env = [], readinessProbe }] = spec.template.spec.containers;
+  const [{ args, env = [], readinessProbe, securityContext }] = spec.template.spec.containers;
   const servers = useServers(args.slice(1).map((arg) => (arg === '/etc/redis/users.acl' ? ACL_FILE : arg)));
 
   it('has a probe that passes only with its password, and only while the server runs', async () => {
@@ -86,6 +89,17 @@ describe('examples/kubernetes/locks.yml', () => {
 
   it('writes each change to disk before it replies, as `durable` requires', () => {
     expect(settingsOf(args.slice(1)).get('appendfsync')).to.equal('always');
+  });
+
+  it('has the settings that the restricted policy requires, and gives its user the volume', () => {
+    expect({ ...spec.template.spec.securityContext, ...securityContext }).to.deep.include({
+      runAsNonRoot: true,
+      runAsUser: 999,
+      fsGroup: 999,
+      seccompProfile: { type: 'RuntimeDefault' },
+      allowPrivilegeEscalation: false,
+      capabilities: { drop: ['ALL'] },
+    });
   });
 
   it('replaces a pod while another one is down', () => {
