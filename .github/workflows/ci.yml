@@ -16,8 +16,8 @@ jobs:
     # .ci/run stops itself after 60 minutes, and says which step was running.
     timeout-minutes: 70
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 20
           cache: npm

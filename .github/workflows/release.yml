@@ -17,8 +17,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 10
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
       - name: Check that the tag names the version in package.json
@@ -30,7 +30,7 @@ jobs:
           fi
       - run: npm ci
       - run: npm pack
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: package
           path: '*.tgz'
@@ -46,21 +46,14 @@ jobs:
       id-token: write
     steps:
       # Trusted publishing needs npm 11.5.1 or later, which Node.js 24 includes.
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 24
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: package
       - name: Publish with provenance
         env:
-          # A trusted publisher can be configured only for a package that exists, so the first release needs this secret.
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
           # A prerelease such as v1.2.0-rc.1 must not become the version that `npm install` picks.
           DIST_TAG: ${{ contains(github.ref_name, '-') && 'next' || 'latest' }}
-        run: |
-          if [[ -n $NPM_TOKEN ]]; then
-            registry=$(npm config get registry)
-            npm config set "${registry#*:}:_authToken" "$NPM_TOKEN"
-          fi
-          npm publish ./*.tgz --provenance --access public --tag "$DIST_TAG"
+        run: npm publish ./*.tgz --provenance --access public --tag "$DIST_TAG"
