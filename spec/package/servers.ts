@@ -84,14 +84,19 @@ function print(rows: readonly Row[]): void {
   for (const failure of rows.flatMap(({ failures }) => failures)) console.log(failure);
 }
 
-/** Downloads the servers of these Debian releases, and returns their start scripts. Failed downloads go to stderr. */
+/**
+ * Downloads the servers of these Debian releases, and returns their start scripts.
+ *
+ * @throws Error unless it got all of them. The script gives the reasons on stderr
+ */
 function getServers(folder: string, releases: readonly string[]): readonly string[] {
   const script = join(__dirname, 'getServers.sh');
-  const { stdout } = spawnSync('bash', [script, folder, ...releases], {
+  const { stdout, status, error } = spawnSync('bash', [script, folder, ...releases], {
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'inherit'],
     timeout: DOWNLOAD_TIMEOUT_MS,
   });
+  if (status !== 0) throw new Error(`could not get all servers of ${releases.join(', ')}`, { cause: error });
   return stdout.split('\n').filter((line) => line !== '');
 }
 
