@@ -5,17 +5,18 @@
 groups:
   - name: redlock
     rules:
-      # The gauge is 1 for each master that can vote, so this works for any number of masters.
+      # The gauge is 1 for each master that can vote, so this works for any number of masters. It is 2 for a master that the
+      # process no longer uses, which must not count.
       - alert: RedlockNoQuorum
         expr: |
-          avg without (name) (lock_values{name=~"redlock\\.ready\\..+"}) <= 0.5
-          or avg without (redlock_master) (redlock_ready) <= 0.5
+          avg without (name) (lock_values{name=~"redlock\\.ready\\..+"} <= 1) <= 0.5
+          or avg without (redlock_master) (redlock_ready <= 1) <= 0.5
         for: 30s
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.instance }} cannot acquire or renew locks, because too few masters can vote.'
 
-      # A process that starts without a quorum reports no gauges, so RedlockNoQuorum does not cover it.
+      # This covers what RedlockNoQuorum does not see, such as a short outage or a failed lookup of the credentials.
       - alert: RedlockCallsFailing
         expr: |
           increase(lock_events{name="redlock.failed"}[5m]) > 0

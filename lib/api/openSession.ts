@@ -7,7 +7,10 @@ import { resolveMasters } from '../config/resolveMasters';
 import { traceIdOf, type ContextLike } from '../contract/Context';
 import type { IReferences } from '../contract/References';
 import { memoryWarning } from '../memory/MemoryConnection';
+import type { GaugePublisher } from '../observe/GaugePublisher';
+import type { Gauges } from '../observe/LockEvent';
 import { Observer } from '../observe/Observer';
+import { masterGauges } from '../quorum/health/masterGauges';
 import { MasterSet, type OpenProgress } from '../quorum/MasterSet';
 import { withTimeout } from '../time/sleep';
 import { markOpenError } from './failures';
@@ -21,6 +24,7 @@ interface OpenRequest {
   readonly references: IReferences | null;
   readonly signal: AbortSignal;
   readonly isOnlyLooking: boolean;
+  readonly gauges: GaugePublisher;
   /** Receives the state of the masters if they did not reach a quorum, and while the attempt is overdue. */
   readonly onNoQuorum: (status: LockStatus) => void;
   /** Is asked repeatedly while there is no quorum, and decides whether to keep waiting for one. */
@@ -33,12 +37,13 @@ interface OpenRequest {
  * @throws the signal's reason if it fires first
  */
 export async function openSession(request: OpenRequest): Promise<Session> {
-  const { context, config, references, signal, onNoQuorum, shouldContinue } = request;
+  const { context, config, references, signal, gauges, onNoQuorum, shouldContinue } = request;
   const observer = new Observer(references, config.name, config.observers());
   const warn = (message: string | null): void => {
     if (message !== null) observer.emit({ kind: 'warning', context, message });
   };
   for (const message of config.warnings) warn(message);
+  gauges.begin(observer);
   try {
     // Reading a certificate from a file system that hangs cannot be cancelled, so the signal only ends the wait for it.
     const resolving = resolveMasters(context, config, references, signal, warn);
@@ -51,19 +56,27 @@ export async function openSession(request: OpenRequest): Promise<Session> {
     const masterSet = new MasterSet(endpoints, size, config.options, observer, resolve, request.isOnlyLooking);
     const reportStatus = (): void =>
       onNoQuorum({ ...NOT_OPEN_STATUS, quorum: masterSet.quorum, masters: masterSet.masters.map(masterStatus) });
+    const readGauges = (): Gauges => ({ held: 0, waiters: 0, masters: masterGauges(masterSet.masters) });
     try {
       await masterSet.open(context, signal, (progress) => {
         if (progress.isOverdue) reportStatus();
+        // A patient call keeps the attempt going without an error, so only the gauges can show this outage.
+        if (progress.isOverdue || progress.lacksQuorum) gauges.show(readGauges);
         return shouldContinue(progress);
       });
     } catch (error) {
       reportStatus();
+      const found = readGauges();
+      gauges.show(() => found);
       await masterSet.close();
       throw error;
     }
     warn(countInstance(config.connections, endpoints, masterSet));
-    return new Session(config.options, masterSet, observer);
+    const session = new Session(config.options, masterSet, observer);
+    gauges.show(() => session.gauges());
+    return session;
   } catch (error) {
+    gauges.endSoon();
     const traceId = traceIdOf(context);
     if (isException(error) && !error.trace_id && traceId) error.withTraceId(traceId);
     if (!signal.aborted) markOpenError(error);

@@ -10,6 +10,7 @@ export interface Gauges {
   readonly held: number;
   /** How many calls are waiting for a lock. */
   readonly waiters: number;
+  /** Empty while a lock that is being opened knows nothing about them yet. */
   readonly masters: readonly {
     readonly name: string;
     readonly isReady: boolean;
@@ -83,7 +84,8 @@ export type LockEvent =
   | (LockFields & { readonly kind: 'forced'; readonly owner: string })
   /** A lock was released too late: it had expired, or another client had already acquired it. */
   | (LockFields & { readonly kind: 'gone'; readonly how: 'expired' | 'taken' })
-  | { readonly kind: 'gauges'; readonly gauges: Gauges; readonly isFinal: boolean };
+  /** A sample, or null when the lock stops reporting gauges. */
+  | { readonly kind: 'gauges'; readonly gauges: Gauges | null };
 
 /** What a failed call was doing. */
 export type Operation = Extract<LockEvent, { kind: 'failed' }>['operation'];

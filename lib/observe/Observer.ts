@@ -4,13 +4,11 @@ import { printable } from '../contract/printable';
 import { findComponents, type IReferences } from '../contract/References';
 import type { ILogger, ITracer } from '../contract/component';
 import { diagnosticsChannelSink, tracerSink } from './tracing';
-import { ignoreRejection, type EventSink, type Gauges, type LockEvent } from './LockEvent';
+import { ignoreRejection, type EventSink, type LockEvent } from './LockEvent';
 import { loggerSink, plainLoggerSink, type PlainLogger, processWarningSink } from './logging';
 import { limitLosses } from './lossLimit';
 import { countersSink, type PlainCounters, startCounters } from './metrics';
 import { instrumentation } from './telemetry';
-
-const GAUGE_INTERVAL_MS = 10_000;
 
 /** The options `logger` and `counters`. */
 export interface ObserverOptions {
@@ -24,12 +22,12 @@ export interface ObserverOptions {
  */
 export class Observer {
   readonly #sinks: readonly EventSink[];
-  readonly #hasCounters: boolean;
+  readonly hasCounters: boolean;
 
   /** @param name the lock's name in log lines and gauges, or null if it has none */
   constructor(
     references: IReferences | null,
-    private readonly name: string | null,
+    readonly name: string | null,
     options: Partial<ObserverOptions> = {},
   ) {
     const prefix = name === null ? '' : `${printable(name)}: `;
@@ -47,7 +45,7 @@ export class Observer {
       diagnosticsChannelSink,
       (event) => instrumentation.telemetry?.record(event),
     ];
-    this.#hasCounters = counters.length > 0;
+    this.hasCounters = counters.length > 0;
   }
 
   emit(event: LockEvent): void {
@@ -58,25 +56,5 @@ export class Observer {
         // There is nowhere to report this: the failing sink may be the logger itself.
       }
     }
-  }
-
-  /**
-   * Samples the gauges now and then periodically, if there are counters. OpenTelemetry reads them when it collects.
-   *
-   * @returns a function that stops polling and takes a final sample
-   */
-  pollGauges(read: () => Gauges): () => void {
-    const openLock = { name: this.name, read };
-    instrumentation.openLocks.add(openLock);
-    const withdraw = (): void => void instrumentation.openLocks.delete(openLock);
-    if (!this.#hasCounters) return withdraw;
-    const sample = (isFinal = false): void => this.emit({ kind: 'gauges', gauges: read(), isFinal });
-    sample();
-    const timer = setInterval(() => sample(), GAUGE_INTERVAL_MS).unref();
-    return () => {
-      withdraw();
-      clearInterval(timer);
-      sample(true);
-    };
   }
 }

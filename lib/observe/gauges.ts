@@ -1,3 +1,63 @@
+/** Turns the samples of locks into the values of gauges. The `counters` option and OpenTelemetry both report these values. */
+import type { Gauges } from './LockEvent';
+
+export type Measurement = readonly [name: string, value: number];
+
+/**
+ * The value of `ready` for a master that no lock uses any more. With 0 or less, alerts would take the master for one that is
+ * down. NaN is not possible, because it has no representation in JSON, which many exporters send.
+ */
+const UNUSED_MASTER = 2;
+
+/** The label of a lock whose descriptor has no name. */
+const DEFAULT_LABEL = 'lock';
+
+/** One set of gauges, which describes any number of locks together. Those of a master are named `GAUGE.MASTER`. */
+export class GaugeSet {
+  readonly #names = new Set<string>();
+
+  /**
+   * Returns the sums of the counts, and the worst value of each gauge that describes health. Exporters repeat the last value
+   * of a gauge for ever, so the result also resets the gauges that only earlier samples had.
+   */
+  measure(samples: readonly Gauges[]): readonly Measurement[] {
+    const current = new Map<string, number>();
+    for (const [name, value] of samples.flatMap(measureOne)) {
+      const previous = current.get(name);
+      current.set(name, previous === undefined ? value : combine(name, previous, value));
+      this.#names.add(name);
+    }
+    const unused = [...this.#names].filter((name) => !current.has(name));
+    return [...unused.map((name): Measurement => [name, name.startsWith('ready.') ? UNUSED_MASTER : 0]), ...current];
+  }
+}
+
+function measureOne({ held, waiters, masters }: Gauges): readonly Measurement[] {
+  return [
+    ['held', held],
+    ['waiters', waiters],
+    // A lock that has only begun to connect has no votes yet, and must not make the other locks look unhealthy.
+    ...(masters.length === 0 ? [] : [['votes', masters.filter(({ isReady }) => isReady).length] as const]),
+    ...masters.flatMap(({ name, isReady, roundTripMs }): readonly Measurement[] => [
+      [`ready.${name}`, isReady ? 1 : 0],
+      ...(roundTripMs === null ? [] : [[`round_trip.${name}`, roundTripMs] as const]),
+    ]),
+  ];
+}
+
+function combine(name: string, left: number, right: number): number {
+  if (name === 'held' || name === 'waiters') return left + right;
+  return name.startsWith('round_trip.') ? Math.max(left, right) : Math.min(left, right);
+}
+
+/** A label, and the lock that has it. The label of a closed lock is reused, so that short-lived locks add no gauges. */
+interface LabelledGauges {
+  readonly label: string;
+  readonly gauges: GaugeSet;
+  lock: object | null;
+  samples: readonly Gauges[];
+}
+
 /**
  * Names the gauges of the locks that report to one counters component.
  *
@@ -5,18 +65,11 @@
  * therefore describe all open locks together, which keeps alerts on them valid. Once a second lock has joined, each lock
  * also gets gauges under its own label, such as `redlock.orders.held`.
  */
-import type { Gauges } from './LockEvent';
-
-export type Measurement = readonly [name: string, value: number];
-
-/** The label of a lock whose descriptor has no name. */
-const DEFAULT_LABEL = 'lock';
-
-/** The latest sample of each open lock that reports to one counters component. */
 export class GaugeGroup {
   static readonly #byCounters = new WeakMap<object, GaugeGroup>();
 
-  readonly #samples = new Map<object, { readonly label: string; readonly gauges: Gauges }>();
+  readonly #plain = new GaugeSet();
+  readonly #byLabel = new Map<string, LabelledGauges>();
   /** It stays true after a lock has left, so that the labelled gauges of the remaining lock do not go stale. */
   #isShared = false;
 
@@ -30,51 +83,27 @@ export class GaugeGroup {
    * Stores a lock's sample, and returns the gauges to write.
    *
    * @param lock any object that identifies the lock
-   * @param isFinal whether the lock has closed. It then no longer counts, or its zero votes would trigger an alert
+   * @param sample null if the lock has closed
    */
-  record(lock: object, name: string | null, gauges: Gauges, isFinal: boolean): readonly Measurement[] {
-    const label = this.#samples.get(lock)?.label ?? this.#unusedLabel(name ?? DEFAULT_LABEL);
-    this.#samples.set(lock, { label, gauges });
-    this.#isShared ||= this.#samples.size > 1;
-    const labelled = (this.#isShared ? [...this.#samples.values()] : []).flatMap((sample) =>
-      measure(sample.gauges).map(([gauge, value]): Measurement => [`${sample.label}.${gauge}`, value]),
+  record(lock: object, name: string | null, sample: Gauges | null): readonly Measurement[] {
+    const others = [...this.#byLabel.values()].filter((entry) => entry.lock !== null && entry.lock !== lock);
+    const own = [...this.#byLabel.values()].find((entry) => entry.lock === lock) ?? this.#unusedLabel(name);
+    own.lock = sample === null ? null : lock;
+    own.samples = sample === null ? [] : [sample];
+    this.#isShared ||= others.length > 0;
+    const entries = [...others, own];
+    const labelled = (this.#isShared ? entries : []).flatMap(({ label, gauges, samples }) =>
+      gauges.measure(samples).map(([gauge, value]): Measurement => [`${label}.${gauge}`, value]),
     );
-    if (isFinal) this.#samples.delete(lock);
-    const combined = combine([...this.#samples.values()].flatMap((sample) => measure(sample.gauges)));
-    // A final sample resets the plain gauges that no open lock writes, such as those of the closed lock's masters.
-    return [...new Map([...measure(gauges), ...combined]), ...labelled];
+    return [...this.#plain.measure(entries.flatMap(({ samples }) => samples)), ...labelled];
   }
 
-  /** The label of a closed lock is reused, so that short-lived locks do not create ever more gauges. */
-  #unusedLabel(name: string): string {
-    const used = new Set([...this.#samples.values()].map(({ label }) => label));
-    let label = name;
-    for (let count = 2; used.has(label); count += 1) label = `${name}_${count}`;
-    return label;
+  #unusedLabel(name: string | null): LabelledGauges {
+    const base = name ?? DEFAULT_LABEL;
+    let label = base;
+    for (let count = 2; (this.#byLabel.get(label)?.lock ?? null) !== null; count += 1) label = `${base}_${count}`;
+    const entry = this.#byLabel.get(label) ?? { label, gauges: new GaugeSet(), lock: null, samples: [] };
+    this.#byLabel.set(label, entry);
+    return entry;
   }
-}
-
-/** The gauges of one sample. Those of a master are named `GAUGE.MASTER`. */
-export function measure({ held, waiters, masters }: Gauges): readonly Measurement[] {
-  return [
-    ['held', held],
-    ['waiters', waiters],
-    ['votes', masters.filter(({ isReady }) => isReady).length],
-    ...masters.flatMap(({ name, isReady, roundTripMs }): readonly Measurement[] => [
-      [`ready.${name}`, isReady ? 1 : 0],
-      ...(roundTripMs === null ? [] : [[`round_trip.${name}`, roundTripMs] as const]),
-    ]),
-  ];
-}
-
-/** Adds up the counts, and takes the worst value of each gauge that describes health. */
-export function combine(measurements: readonly Measurement[]): ReadonlyMap<string, number> {
-  const combined = new Map<string, number>();
-  for (const [name, value] of measurements) {
-    const previous = combined.get(name);
-    if (previous === undefined) combined.set(name, value);
-    else if (name === 'held' || name === 'waiters') combined.set(name, previous + value);
-    else combined.set(name, name.startsWith('round_trip.') ? Math.max(previous, value) : Math.min(previous, value));
-  }
-  return combined;
 }

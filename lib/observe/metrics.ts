@@ -46,7 +46,7 @@ export function countersSink(counters: PlainCounters, lockName: string | null): 
   const names: Partial<Record<LockEvent['kind'], string>> = {};
   const sink: EventSink = (event) => {
     if (event.kind === 'gauges') {
-      const gauges = GaugeGroup.of(counters).record(sink, lockName, event.gauges, event.isFinal);
+      const gauges = GaugeGroup.of(counters).record(sink, lockName, event.gauges);
       for (const [name, value] of gauges) ignoreRejection(counters.last?.(metricName(name), value));
     } else if (event.kind !== 'warning') {
       for (const [name, ms] of durationsOf(event)) ignoreRejection(counters.stats?.(name, ms));

@@ -32,7 +32,7 @@ export interface Telemetry {
 
 interface Instrumentation {
   telemetry: Telemetry | null;
-  /** The gauges of each open `RedisLock`, which may have been opened before the telemetry was attached. */
+  /** The gauges of each `RedisLock` that is open or opening, which may have been opened before the telemetry was attached. */
   readonly openLocks: Set<{ readonly name: string | null; readonly read: () => Gauges }>;
 }
 

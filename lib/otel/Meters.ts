@@ -2,17 +2,22 @@
 import {
   type BatchObservableResult,
   type Counter,
+  createNoopMeter,
   type Histogram,
   type Meter,
   type MeterProvider,
   metrics,
   type ObservableGauge,
 } from '@opentelemetry/api';
-import { combine, measure, type Measurement } from '../observe/gauges';
+import { GaugeSet } from '../observe/gauges';
 import type { LockEvent } from '../observe/LockEvent';
 import { ALERT_EVENTS, durationsOf, metricName } from '../observe/metrics';
 import { instrumentation } from '../observe/telemetry';
 import { PACKAGE } from '../observe/tracing';
+import { Timer } from '../time/Timer';
+
+/** How often to check whether the SDK has started. The API does not announce that. */
+const SDK_POLL_MS = 1_000;
 
 /** In seconds, from a round trip on a local network to a job. The SDK's default boundaries are meant for milliseconds. */
 const BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300];
@@ -29,12 +34,22 @@ export class Meters {
   #instruments = new Instruments(metrics.getMeterProvider());
 
   record(event: LockEvent): void {
-    // Unlike a tracer, a meter that was obtained before the SDK started would discard everything for good.
-    const provider = metrics.getMeterProvider();
-    if (provider !== this.#instruments.provider) this.#instruments = new Instruments(provider);
+    this.#followProvider();
     if (event.kind === 'gauges' || event.kind === 'warning') return;
     this.#instruments.counter(event.kind).add(1);
     for (const [name, ms] of durationsOf(event)) this.#instruments.histogram(name).record(ms / 1000);
+  }
+
+  /** Unlike a tracer, a meter that was obtained before the SDK started would discard everything for good. */
+  #followProvider(): void {
+    const provider = metrics.getMeterProvider();
+    if (provider !== this.#instruments.provider) this.#instruments = new Instruments(provider);
+  }
+
+  /** The first event may be a failure, and an alert sees it only if its counter was exported as 0 before. */
+  awaitSdk(): void {
+    this.#followProvider();
+    if (metrics.getMeter(PACKAGE) === createNoopMeter()) new Timer(() => this.awaitSdk(), SDK_POLL_MS, true);
   }
 }
 
@@ -44,6 +59,7 @@ class Instruments {
   readonly #counters = new Map<LockEvent['kind'], Counter>();
   readonly #histograms = new Map<string, Histogram>();
   readonly #gauges = new Map<string, ObservableGauge>();
+  readonly #setsByLockName = new Map<string | null, GaugeSet>();
 
   constructor(readonly provider: MeterProvider) {
     this.#meter = provider.getMeter(PACKAGE);
@@ -70,12 +86,11 @@ class Instruments {
 
   /** Locks without a name, or with the same one, share a series. It has their sum, or the worst value of their health. */
   #observe(result: BatchObservableResult): void {
-    const byName = new Map<string | null, readonly Measurement[]>();
-    for (const { name, read } of instrumentation.openLocks) {
-      byName.set(name, [...(byName.get(name) ?? []), ...measure(read())]);
-    }
-    for (const [lockName, measurements] of byName) {
-      for (const [path, value] of combine(measurements)) {
+    const locks = [...instrumentation.openLocks];
+    for (const { name } of locks) if (!this.#setsByLockName.has(name)) this.#setsByLockName.set(name, new GaugeSet());
+    for (const [lockName, gauges] of this.#setsByLockName) {
+      const samples = locks.filter(({ name }) => name === lockName).map(({ read }) => read());
+      for (const [path, value] of gauges.measure(samples)) {
         const [name = path, ...master] = path.split('.');
         const attributes = {
           ...(lockName !== null && { 'redlock.name': lockName }),

@@ -24,5 +24,6 @@ import { endHold, runHolding, startHold, traceWait } from './spans';
 export function instrumentLocks(): void {
   if (instrumentation.telemetry !== null) return;
   const meters = new Meters();
+  meters.awaitSdk();
   instrumentation.telemetry = { traceWait, startHold, runHolding, endHold, record: (event) => meters.record(event) };
 }

@@ -78,6 +78,21 @@ describe('The OpenTelemetry metrics', () => {
     ]);
   });
 
+  it('do not go on showing the locks and masters of a closed lock', async () => {
+    const lock = await open();
+    await lock.mutex('key').acquire();
+    await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
+    const read = async (): Promise<unknown> => [
+      await seriesOf('redlock.held'),
+      await seriesOf('redlock.votes'),
+      await seriesOf('redlock.ready'),
+    ];
+    expect(await read()).to.eql([[1], [3], [1, 1, 1]]);
+
+    await lock.close();
+    expect(await read()).to.eql([[0], [0], [2, 2, 2]]);
+  });
+
   it('have no attribute that could hold a key or a token', async () => {
     const lock = await open();
     await lock.semaphore('key', 2).withLock((lease) => lease.extend(LONG));

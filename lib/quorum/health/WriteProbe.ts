@@ -1,4 +1,4 @@
-/** Detects when a connected master that was rejecting writes accepts them again. */
+/** Detects whether a connected master rejects writes, without acquiring a lock. */
 
 import { type MasterError, isKeySpecific } from '../../master/errors';
 import type { Master } from '../../master/Master';
@@ -19,6 +19,16 @@ export function writeRejectionOf({ state, lastRejection }: Master): MasterError 
 /** Whether a master would grant a free lock, as far as this process knows. */
 export function canVote(master: Master): boolean {
   return master.state.kind === 'ready' && writeRejectionOf(master) === null;
+}
+
+/** Resolves to the error with which a master rejects a write, or to null if it accepts one. Nothing is stored. */
+export function tryWrite(master: Master, probeKey: string): Promise<MasterError | null> {
+  return master
+    .run(PROBE_WRITES.sha, 1, [probeKey], () => true)
+    .then(
+      () => null,
+      (error: MasterError) => error,
+    );
 }
 
 /**
@@ -47,14 +57,10 @@ export class WriteProbe {
 
   async #probe(master: Master): Promise<void> {
     const rejection = writeRejectionOf(master);
-    try {
-      await master.run(PROBE_WRITES.sha, 1, [this.#probeKey], () => true);
-      // If a round has changed `lastRejection` during the probe, keep the round's result.
-      if (rejection === null || master.lastRejection !== rejection) return this.update(master);
-      master.lastRejection = null;
-      this.onWritable(master);
-    } catch {
-      this.update(master);
-    }
+    const error = await tryWrite(master, this.#probeKey);
+    // If a round has changed `lastRejection` during the probe, keep the round's result.
+    if (error !== null || rejection === null || master.lastRejection !== rejection) return this.update(master);
+    master.lastRejection = null;
+    this.onWritable(master);
   }
 }
