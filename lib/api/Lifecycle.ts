@@ -23,6 +23,7 @@ import type { ContextLike } from '../contract/Context';
 import { isLockError } from '../contract/ErrorCode';
 import { closedError, notOpenedError } from '../contract/errors';
 import type { IReferences } from '../contract/References';
+import { GaugePublisher } from '../observe/GaugePublisher';
 import type { OpenProgress } from '../quorum/MasterSet';
 import { isTransientOpenError } from '../quorum/openErrors';
 import { OutageLimit } from '../quorum/Outage';
@@ -104,6 +105,7 @@ export class Lifecycle {
   /** The masters as the last attempt found them, if it failed or is overdue. */
   #closedStatus = NOT_OPEN_STATUS;
   #lastAttemptEndedMs = -Infinity;
+  readonly #gauges = new GaugePublisher();
 
   constructor(private readonly owner: LifecycleOwner) {}
 
@@ -303,7 +305,12 @@ export class Lifecycle {
     const { isOnlyLooking } = this;
     const request = { context, config, references: this.owner.references(), signal: cancel.signal, isOnlyLooking };
     // The connections outlive the request that opens them.
-    const opened = runDetached(openSession, { ...request, onNoQuorum: keepStatus, shouldContinue });
+    const opened = runDetached(openSession, {
+      ...request,
+      gauges: this.#gauges,
+      onNoQuorum: keepStatus,
+      shouldContinue,
+    });
     const end = (next: State, isOutage: boolean): void => {
       // A `close` may have changed the state meanwhile.
       if (this.#state === attempt) this.#state = next;
@@ -348,6 +355,8 @@ export class Lifecycle {
     this.#demand = null;
     this.forgetOutage();
     await this.#endSession(context, drainMs);
+    // An `open` that was waiting for this call may have begun the next attempt already.
+    if (this.closing.aborted) this.#gauges.end();
     this.#closedStatus = NOT_OPEN_STATUS;
   }
 
