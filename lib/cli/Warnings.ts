@@ -9,7 +9,14 @@ import { log } from './log';
 type ProcessWarning = Error & { readonly code?: string; readonly ttlMs?: number };
 
 /** The codes of warnings that would only repeat the output of `status`, `inspect`, `list` and `release`. */
-const REDUNDANT_WARNINGS = ['master-ready', 'master-unavailable', 'master-recovering', 'master-quarantined', 'forced'];
+const REDUNDANT_WARNINGS = [
+  'master-ready',
+  'master-unavailable',
+  'master-refusing',
+  'master-recovering',
+  'master-quarantined',
+  'forced',
+];
 
 /** A wait can last for days, so only this many of the latest warnings are held back. */
 const MAX_HELD_BACK = 50;
