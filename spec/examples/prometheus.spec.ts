@@ -1,161 +1,349 @@
-/** Provokes each problem with a real lock, scrapes its metrics before and after, and lets promtool evaluate the rules. */
-import { spawnSync } from 'node:child_process';
-import { mkdtempSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+/**
+ * Brings about each situation with real locks and masters, and checks which alerts fire for its scrapes. The rules must work
+ * with the metrics of counters.ts alone, and with those of OpenTelemetry alone.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { metrics } from '@opentelemetry/api';
 import { PrometheusExporter, PrometheusSerializer } from '@opentelemetry/exporter-prometheus';
 import { MeterProvider } from '@opentelemetry/sdk-metrics';
 import { expect } from 'chai';
 import { register } from 'prom-client';
-import { stringify } from 'yaml';
+import { type SinonFakeTimers, useFakeTimers } from 'sinon';
 import { counters } from '../../examples/prometheus/counters';
-import { ErrorCode, RedisLock } from '../../lib';
+import { campaign, ErrorCode, oncePer, type RedisLock } from '../../lib';
+import type { ConfigSource } from '../../lib/contract/ConfigParams';
+import { instrumentation } from '../../lib/observe/telemetry';
 import { instrumentLocks } from '../../lib/opentelemetry';
-import { RedisServer } from '../support/RedisServer';
-import { removeFolder } from '../support/removeFolder';
+import { LONG, useLocks, useMasters, useProxies } from '../support/locks';
 import { until } from '../support/until';
-import { findProgram, ROOT } from './programs';
+import { promtool, RULES, ScrapeHistory, testRules } from './ScrapeHistory';
 
-const RULES = join(ROOT, 'examples', 'prometheus', 'alerts.yml');
+/** How often counters.ts receives the gauges. The specs advance that timer themselves. */
+const SAMPLE_INTERVAL_MS = 10_000;
 
-/** The value of each series, by its name and labels. */
-type Scrape = ReadonlyMap<string, number>;
+type Alert = 'NoQuorum' | 'CallsFailing' | 'LockLost' | 'MasterNotReady' | 'WaitsTimingOut';
 
-/** The scrapes of prom-client and of OpenTelemetry. The rules must work with either alone. */
-type Scrapes = readonly [Scrape, Scrape];
-
-function parseScrape(text: string): Scrape {
-  const samples = [...text.matchAll(/^([^#\s].*) (\S+)$/gm)];
-  return new Map(samples.map(([, series = '', value]) => [series, Number(value)]));
-}
-
-/**
- * A history of one scrape per minute: ten before a problem, and twenty after it. A series that did not exist before has no
- * samples there.
- *
- * @param isRecurring whether the series keep rising by the same amount every minute
- */
-function history(before: Scrape, after: Scrape, isRecurring: boolean) {
-  return [...after].map(([series, value]) => {
-    const previous = before.get(series);
-    const step = isRecurring ? Math.max(0, value - (previous ?? 0)) : 0;
-    return { series, values: `${previous === undefined ? '_x10' : `${previous}+0x9`} ${value}+${step}x19` };
-  });
-}
-
-/** @param firing for some minutes of the {@link history}, all alerts that must be firing */
-function expectAlerts(before: Scrapes, after: Scrapes, firing: Record<number, string[]>, isRecurring = false): void {
-  const tests = ([0, 1] as const).map((index) => ({
-    name: index === 0 ? 'prom-client' : 'OpenTelemetry',
-    interval: '1m',
-    input_series: history(before[index], after[index], isRecurring),
-    promql_expr_test: Object.entries({ 9: [], ...firing }).map(([minute, alerts]) => ({
-      expr: 'group by (alertname) (ALERTS{alertstate="firing"})',
-      eval_time: `${minute}m`,
-      exp_samples: alerts.map((alert: string) => ({ labels: `{alertname="${alert}"}`, value: 1 })),
-    })),
-  }));
-  const folder = mkdtempSync(join(tmpdir(), 'promtool-'));
-  try {
-    writeFileSync(join(folder, 'test.yml'), stringify({ rule_files: [RULES], tests }));
-    promtool('test', 'rules', join(folder, 'test.yml'));
-  } finally {
-    removeFolder(folder);
-  }
-}
-
-function promtool(...args: readonly string[]): void {
-  const program = findProgram('promtool', 'promtool, or else prometheus');
-  const { status, stdout, stderr } = spawnSync(program, args, { encoding: 'utf8' });
-  expect(status, stdout + stderr).to.equal(0);
+interface Situation {
+  readonly title: string;
+  /** All alerts that fire at some time. */
+  readonly fires: readonly Alert[];
+  /** Whether they have stopped firing at the end. */
+  readonly resolves?: boolean;
+  readonly run: () => Promise<void>;
 }
 
 describe('examples/prometheus/alerts.yml on promtool', () => {
-  const exporter = new PrometheusExporter({ preventServerStart: true });
-  const servers: RedisServer[] = [];
-  let lock: RedisLock;
+  const locks = useLocks();
+  const masters = useMasters(3);
+  const proxies = useProxies(masters);
+  let clock: SinonFakeTimers;
+  let exporter: PrometheusExporter;
+  let histories: readonly ScrapeHistory[];
+  /** The library remembers the gauges of each counters object, and each situation stands for a new process. */
+  let ownCounters: typeof counters;
 
-  before(() => {
+  function startSdk(): void {
+    exporter = new PrometheusExporter({ preventServerStart: true });
     metrics.setGlobalMeterProvider(new MeterProvider({ readers: [exporter] }));
-    instrumentLocks();
-  });
-  beforeEach(async () => {
-    while (servers.length < 3) servers.push(await RedisServer.start());
+  }
+  function stopTelemetry(): void {
+    instrumentation.telemetry = null;
+    metrics.disable();
+  }
+
+  beforeEach(() => {
+    clock = useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     register.resetMetrics();
-    const uris = servers.map(({ uri }) => uri);
-    lock = new RedisLock(uris, { counters, node_timeout: 5000, connect_timeout: 5000, outage_timeout: 0 });
+    ownCounters = { ...counters };
+    startSdk();
+    instrumentLocks();
+    const serialize = async (): Promise<string> =>
+      new PrometheusSerializer().serialize((await exporter.collect()).resourceMetrics);
+    histories = [
+      new ScrapeHistory('prom-client', () => register.metrics()),
+      new ScrapeHistory('OpenTelemetry', serialize),
+    ];
   });
-  afterEach(async () => {
-    await lock.close();
-    await Promise.all(servers.splice(0).map((server) => server.stop()));
+  afterEach(() => {
+    clock.restore();
+    stopTelemetry();
   });
 
-  async function scrape(): Promise<Scrapes> {
-    const { resourceMetrics } = await exporter.collect();
-    return [parseScrape(await register.metrics()), parseScrape(new PrometheusSerializer().serialize(resourceMetrics))];
+  /** Lets Prometheus see the present state for this long. */
+  async function lastFor(minutes: number, { isRecurring = false } = {}): Promise<void> {
+    clock.tick(SAMPLE_INTERVAL_MS);
+    for (const history of histories) await history.record(minutes * 60, isRecurring);
   }
 
-  /** Opens the lock if necessary, and waits for the gauges, which counters.ts receives only every ten seconds. */
-  async function scrapeWithVotes(votes: number): Promise<Scrapes> {
+  /** @param names the names of the masters to use, of `a`, `b` and `c` */
+  function configOf(options: object = {}, names = ['a', 'b', 'c']): ConfigSource {
+    const uris = proxies.map(({ port }) => `redis://127.0.0.1:${port}`);
+    return {
+      connections: Object.fromEntries(names.map((name) => [name, { uri: uris['abc'.indexOf(name)] }])),
+      options: { counters: ownCounters, node_timeout: 5_000, connect_timeout: 20_000, ...options },
+    };
+  }
+
+  /** A service that has started, and has been scraped before its first lock call. */
+  async function start(options: object = {}): Promise<RedisLock> {
+    const lock = locks.create(configOf(options));
+    await lastFor(5);
+    return lock;
+  }
+
+  /** A service that has been healthy for a while. */
+  async function startHealthy(options: object = {}): Promise<RedisLock> {
+    const lock = await start(options);
     await lock.open();
-    await until(async () => (await scrape())[0].get('lock_values{name="redlock.votes"}') === votes, `${votes} votes`);
-    return scrape();
+    await untilReady(lock, 3);
+    await lastFor(5);
+    return lock;
   }
 
+  const countOf = (lock: RedisLock, wanted: string): number =>
+    lock.getStatus().masters.filter(({ state }) => state === wanted).length;
+  const untilReady = (lock: RedisLock, count: number): Promise<void> =>
+    until(() => countOf(lock, 'ready') === count, `${count} masters are ready`);
   const codeOf = (call: Promise<unknown>): Promise<unknown> => call.catch(({ code }: { code?: string }) => code);
+  const setOnAll = (key: string): Promise<unknown> =>
+    Promise.all(masters.map((master) => master.command('SET', key, 'another holder')));
+
+  function cutOff(...indexes: readonly number[]): void {
+    for (const index of indexes) {
+      proxies[index]?.refuse();
+      proxies[index]?.cut();
+    }
+  }
+  const reconnect = (): Promise<unknown> => Promise.all(proxies.map((proxy) => proxy.accept()));
+
+  /** Starts a call that never gives up, in a service that cannot reach two of its masters. */
+  async function startWithoutQuorum(call: (lock: RedisLock) => Promise<unknown>, options: object = {}): Promise<void> {
+    cutOff(1, 2);
+    const lock = await start({ connect_timeout: 500, ...options });
+    void codeOf(call(lock));
+    await until(() => countOf(lock, 'unavailable') >= 2, 'the service has found two masters down');
+    // A leader may pause between its attempts. Several scrapes show whether the alert has to start over then.
+    for (let count = 0; count < 12; count += 1) {
+      await lastFor(0.25);
+      await sleep(150);
+    }
+  }
+
+  const SITUATIONS: readonly Situation[] = [
+    {
+      title: 'a healthy, busy service',
+      fires: [],
+      async run() {
+        const [lock, rival] = [await startHealthy(), await locks.open(configOf())];
+        await untilReady(rival, 3);
+        const work = (host: RedisLock): Promise<unknown> =>
+          host.mutex('hot').withLock(() => sleep(2), { timeout: LONG });
+        await Promise.all(Array.from({ length: 20 }, (_, index) => work(index % 2 === 0 ? lock : rival)));
+        const keys = Array.from({ length: 20 }, (_, index) => `orders/${index}`);
+        await rival.mutex(keys, { ttl: 50_000 }).acquire();
+        await rival.mutex('report', { ttl: 50_000 }).acquire();
+        expect(await lock.mutex('report').tryAcquire()).to.equal(null);
+        for (let job = 0; job < 10; job += 1)
+          expect(await oncePer(lock.mutex('report'), LONG, () => 'ran')).to.equal(null);
+        expect(await codeOf(lock.mutex(keys).acquire({ timeout: 20 }))).to.equal(ErrorCode.LOCK_TIMEOUT);
+        await lastFor(30, { isRecurring: true });
+      },
+    },
+    {
+      title: 'a rolling restart of the masters',
+      fires: [],
+      async run() {
+        const lock = await startHealthy();
+        const lease = await lock.mutex('leader', { ttl: 50_000, autoRenew: true }).acquire();
+        for (const master of masters) {
+          await master.kill();
+          await untilReady(lock, 2);
+          await lock.mutex('orders/17').withLock(() => {}, { timeout: LONG });
+          await lastFor(4);
+          await master.restartEmpty();
+          await untilReady(lock, 3);
+          await lastFor(1);
+        }
+        expect((await lease.release()).kind).to.equal('released');
+        await lastFor(10);
+      },
+    },
+    {
+      title: 'a service that closes its lock after its migrations',
+      fires: [],
+      async run() {
+        const lock = await startHealthy();
+        await lock.mutex('migrations').withLock(() => {});
+        await lock.close();
+        await lastFor(20);
+      },
+    },
+    {
+      title: 'a service that closes its lock while it is still connecting',
+      fires: [],
+      async run() {
+        const lock = await start();
+        const opening = codeOf(lock.open());
+        await lock.close();
+        expect(await opening).to.equal(ErrorCode.CLOSED);
+        await lastFor(20);
+      },
+    },
+    {
+      title: 'a failed master that is dropped from the configuration',
+      fires: [],
+      async run() {
+        const lock = await startHealthy();
+        cutOff(2);
+        await untilReady(lock, 2);
+        await lastFor(1);
+        await lock.close();
+        lock.configure(configOf({ restart_guard: 0 }, ['a', 'b']));
+        await lock.open();
+        await lastFor(20);
+      },
+    },
+    {
+      title: 'an outage after a master was dropped from the configuration',
+      fires: ['NoQuorum'],
+      async run() {
+        const lock = await startHealthy();
+        await lock.close();
+        lock.configure(configOf({ restart_guard: 0 }, ['a', 'b']));
+        await lock.open();
+        cutOff(1);
+        await untilReady(lock, 1);
+        await lastFor(2);
+      },
+    },
+    {
+      title: 'a oncePer that succeeds after a short outage',
+      fires: [],
+      async run() {
+        const lock = await startHealthy();
+        cutOff(1, 2);
+        await untilReady(lock, 1);
+        const job = oncePer(lock.mutex('invoices'), 3_600_000, () => 'ran');
+        await sleep(1_500);
+        await lastFor(0.25);
+        await reconnect();
+        expect(await job).to.equal('ran');
+        await untilReady(lock, 3);
+        await lastFor(10);
+      },
+    },
+    {
+      title: 'a leader that starts without a quorum',
+      fires: ['NoQuorum'],
+      run: () => startWithoutQuorum((lock) => campaign(lock.mutex('billing'), () => {})),
+    },
+    {
+      title: 'a leader that starts without a quorum, and whose attempts end at outage_timeout',
+      fires: ['NoQuorum'],
+      run: () => startWithoutQuorum((lock) => campaign(lock.mutex('billing'), () => {}), { outage_timeout: 0 }),
+    },
+    {
+      title: 'a patient waiter that starts without a quorum',
+      fires: ['NoQuorum'],
+      run: () => startWithoutQuorum((lock) => lock.mutex('orders/17').acquire({ timeout: Infinity })),
+    },
+    {
+      title: 'a first call that fails, if instrumentLocks() came before the SDK',
+      fires: ['CallsFailing'],
+      resolves: true,
+      async run() {
+        stopTelemetry();
+        instrumentLocks();
+        startSdk();
+        // The library looks for the SDK once a second.
+        await sleep(1_500);
+        cutOff(0, 1, 2);
+        const lock = await start({ connect_timeout: 500 });
+        expect(await codeOf(lock.mutex('orders/17').acquire())).to.equal(ErrorCode.NO_QUORUM);
+        await lock.close();
+        await lastFor(10);
+      },
+    },
+    {
+      title: 'one master that stays down',
+      fires: ['MasterNotReady'],
+      async run() {
+        const lock = await startHealthy();
+        cutOff(0);
+        await untilReady(lock, 2);
+        await lastFor(6);
+      },
+    },
+    {
+      title: 'two masters that are down for two minutes',
+      fires: ['NoQuorum', 'CallsFailing'],
+      resolves: true,
+      async run() {
+        const lock = await startHealthy();
+        cutOff(0, 1);
+        await untilReady(lock, 1);
+        expect(await codeOf(lock.mutex('orders/17').acquire())).to.equal(ErrorCode.NO_QUORUM);
+        await lastFor(2);
+        await reconnect();
+        await untilReady(lock, 3);
+        await lastFor(10);
+      },
+    },
+    {
+      title: 'a quarantine',
+      fires: ['NoQuorum'],
+      async run() {
+        const lock = await startHealthy();
+        const restarted = masters.slice(1);
+        await Promise.all(restarted.map((master) => master.kill()));
+        await Promise.all(restarted.map((master) => master.restartEmpty()));
+        await until(() => countOf(lock, 'quarantined') === 2, 'two masters are quarantined');
+        await lastFor(1);
+      },
+    },
+    {
+      title: 'the first lock that a process loses',
+      fires: ['LockLost'],
+      resolves: true,
+      async run() {
+        const lease = await (await startHealthy()).mutex('orders/17').acquire();
+        await setOnAll('orders/17');
+        expect(await codeOf(lease.extend(10_000))).to.equal(ErrorCode.LOCK_LOST);
+        await lastFor(10);
+      },
+    },
+    {
+      title: 'a loss that is only noticed at the release',
+      fires: ['LockLost'],
+      resolves: true,
+      async run() {
+        const lease = await (await startHealthy()).mutex('orders/17').acquire();
+        await setOnAll('orders/17');
+        expect((await lease.release()).kind).to.equal('lost');
+        await lastFor(10);
+      },
+    },
+    ...[false, true].map((isRecurring): Situation => ({
+      title: isRecurring ? 'waits that keep timing out' : 'a single burst of timeouts',
+      fires: isRecurring ? ['WaitsTimingOut'] : [],
+      async run() {
+        const mutex = (await startHealthy()).mutex('orders/17', { timeout: 20 });
+        await setOnAll('orders/17');
+        for (let count = 0; count < 10; count += 1)
+          expect(await codeOf(mutex.acquire())).to.equal(ErrorCode.LOCK_TIMEOUT);
+        await lastFor(20, { isRecurring });
+      },
+    })),
+  ];
 
   it('has valid rules', () => promtool('check', 'rules', RULES));
 
-  // This comes before the other failures, because OpenTelemetry's counters last for the whole process.
-  it('pages for a process that starts without a quorum', async () => {
-    await Promise.all(servers.map((server) => server.kill()));
-    const before = await scrape();
+  for (const { title, fires, resolves = false, run } of SITUATIONS) {
+    it(`${fires.length === 0 ? 'is silent' : `fires ${fires.join(' and ')}`} for ${title}`, async () => {
+      await run();
 
-    expect(await codeOf(lock.mutex('orders/17').acquire())).to.equal(ErrorCode.NO_QUORUM);
-
-    expectAlerts(before, await scrape(), { 10: ['RedlockCallsFailing'], 20: [] });
-  });
-
-  it('pages for the first lock that a process loses, and resolves later', async () => {
-    const before = await scrapeWithVotes(3);
-    const lease = await lock.mutex('orders/17').acquire();
-    for (const server of servers) await server.command('SET', 'orders/17', 'another holder');
-
-    expect(await codeOf(lease.extend(10_000))).to.equal(ErrorCode.LOCK_LOST);
-
-    expectAlerts(before, await scrape(), { 10: ['RedlockLockLost'], 20: [] });
-  });
-
-  it('pages for a loss that is only noticed at the release', async () => {
-    const before = await scrapeWithVotes(3);
-    const lease = await lock.mutex('orders/17').acquire();
-    for (const server of servers) await server.command('SET', 'orders/17', 'another holder');
-
-    expect((await lease.release()).kind).to.equal('lost');
-
-    expectAlerts(before, await scrape(), { 10: ['RedlockLockLost'], 20: [] });
-  });
-
-  it('opens a ticket when one master stays down, and pages when a second one fails', async () => {
-    const before = await scrapeWithVotes(3);
-
-    await servers[0]?.kill();
-    expectAlerts(before, await scrapeWithVotes(2), { 14: [], 15: ['RedlockMasterNotReady'] });
-
-    await servers[1]?.kill();
-    expectAlerts(before, await scrapeWithVotes(1), { 11: ['RedlockNoQuorum'] });
-  });
-
-  it('opens a ticket when waits keep timing out, but not for a single burst', async () => {
-    const before = await scrapeWithVotes(3);
-    const mutex = lock.mutex('orders/17', { ttl: 50_000, timeout: 20 });
-    for (const server of servers) await server.command('SET', 'orders/17', 'a stuck holder');
-
-    for (let count = 0; count < 10; count++) expect(await codeOf(mutex.acquire())).to.equal(ErrorCode.LOCK_TIMEOUT);
-
-    const after = await scrape();
-    expectAlerts(before, after, { 11: [], 25: [] });
-    expectAlerts(before, after, { 15: [], 25: ['RedlockWaitsTimingOut'] }, true);
-  });
+      const alerts = fires.map((name) => `Redlock${name}`);
+      testRules(histories.map((history) => history.toTest(alerts, resolves ? [] : alerts)));
+    });
+  }
 });
