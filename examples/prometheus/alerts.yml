@@ -6,7 +6,8 @@ groups:
   - name: redlock
     rules:
       # The gauge is 1 for each master that can vote, so this works for any number of masters. It is 2 for a master that the
-      # process no longer uses, which must not count.
+      # process no longer uses, which must not count. If you have raised `quorum`, replace 0.5 with
+      # (quorum - 0.5) / masters.
       - alert: RedlockNoQuorum
         expr: |
           avg without (name) (lock_values{name=~"redlock\\.ready\\..+"} <= 1) <= 0.5
