@@ -5,8 +5,12 @@
 import type { ContextLike } from '../contract/Context';
 import { isLockError } from '../contract/ErrorCode';
 import type { Operation } from '../observe/LockEvent';
+import type { Observer } from '../observe/Observer';
 import { OBSERVER } from './internalMembers';
-import type { Lock } from './Lock';
+
+interface ObservedLock {
+  readonly [OBSERVER]: Observer;
+}
 
 /** Discovery and credential stores throw errors of their own, so an error's code does not show that an opening failed. */
 const openErrors = new WeakSet<object>();
@@ -24,7 +28,7 @@ export function markOpenError(error: unknown): void {
  * @param startedMs when the call began, on the monotonic clock
  */
 export function reportFailure(
-  lock: Lock,
+  lock: ObservedLock,
   operation: Operation,
   context: ContextLike,
   error: unknown,
@@ -44,7 +48,7 @@ export function reportFailure(
 
 /** Runs the part of a public call that talks to the masters, and passes its error to {@link reportFailure}. */
 export async function reportingFailure<T>(
-  lock: Lock,
+  lock: ObservedLock,
   operation: Operation,
   context: ContextLike,
   call: () => T | Promise<T>,
