@@ -60,7 +60,9 @@ describe('The contributing guide', () => {
     const listed = COMMANDS.flatMap((row) => codeIn(row['command'] ?? ''));
     expect(listed).to.have.members(commands.map((name) => (name === 'test' ? 'npm test' : `npm run ${name}`)));
     expect(
-      named.filter((name) => !['ci', 'install', 'ls', 'pack', 'version', ...commands].includes(name)),
+      named.filter(
+        (name) => !['ci', 'install', 'login', 'ls', 'pack', 'publish', 'version', ...commands].includes(name),
+      ),
     ).to.deep.equal([]);
   });
 
