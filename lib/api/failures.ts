@@ -37,7 +37,7 @@ export function reportFailure(
   const tookMs = performance.now() - startedMs;
   if (openErrors.has(error as object)) {
     lock[OBSERVER].emit({ kind: 'failed', context, operation: 'open', error: error as Error, tookMs });
-  } else if (isLockError(error, 'NO_QUORUM')) {
+  } else if (isLockError(error, 'NO_QUORUM', 'NOT_A_MASTER')) {
     lock[OBSERVER].emit({ kind: 'failed', context, operation, error, tookMs });
   } else if (isLockError(error, 'LOCK_TIMEOUT')) {
     // The reason of a caller's signal may have this code without any details.
