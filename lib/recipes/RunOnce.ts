@@ -61,11 +61,8 @@ export class RunOnce<Job extends Locker = Locker> {
           undecidedSinceMs = Infinity;
           continue;
         } else {
-          // After an outage, even a quorum may only hold what another host has left behind. That host may have skipped the
-          // job because of our own leftovers. Leftovers and split votes pass, so a holder counts if it outlasts a pause.
-          const { holderIds, isSplit, hasWaited } = this.#refusal;
-          if ((outageError === null && !isSplit) || hasWaited || holderIds.some((id) => knownIds.has(id))) throw error;
-          for (const id of holderIds) knownIds.add(id);
+          if (isConclusive(this.#refusal, outageError !== null, knownIds)) throw error;
+          for (const id of this.#refusal.holderIds) knownIds.add(id);
         }
         undecidedSinceMs = Math.min(undecidedSinceMs, Math.max(startedMs, marker.lastClaimMs));
         if (!(await this.#pause(undecidedSinceMs))) throw outageError ?? error;
@@ -84,4 +81,15 @@ export class RunOnce<Job extends Locker = Locker> {
     // A try after the period could not run the job, and its lock might make a host skip the next run.
     return this.marker.remainingWaitMs() > 0;
   }
+}
+
+/**
+ * After an outage, even a quorum may only hold what another host has left behind, and that host may have skipped the job
+ * because of our own leftovers. Leftovers and split votes soon disappear, so a holder then counts only if it outlasts a pause.
+ *
+ * @param knownIds the holders that earlier tries have seen
+ */
+function isConclusive(refusal: Refusal, hadOutage: boolean, knownIds: ReadonlySet<string>): boolean {
+  const { holderIds, isSplit, hasWaited } = refusal;
+  return (!hadOutage && !isSplit) || hasWaited || holderIds.some((id) => knownIds.has(id));
 }
