@@ -29,8 +29,8 @@ export const JOB_MUTANTS: readonly Mutant[] = [
   {
     bug: 'the end of a quarantine copies no run markers',
     file: 'lib/admission/Recovery.ts',
-    text: "peer.master.state.kind === 'ready' && !this.#isCopyOverdue(remaining, peer)",
-    replacement: 'false',
+    text: 'if (!(await this.#copyFromPeers(survey))) return;',
+    replacement: '',
     spec: 'spec/recovery/unit/Recovery.spec.ts',
     title: 'copies the run markers of the remaining master',
   },
