@@ -25,7 +25,7 @@ describe('A lease in an `await using` block', function () {
 
   it('is released at the end of the block when compiled for the oldest supported Node.js', async () => {
     // An absolute import works from any folder.
-    const source = readFileSync(SOURCE, 'utf8').replace('../../../../lib', LIB);
+    const source = readFileSync(SOURCE, 'utf8').replace('../../../lib', LIB);
     const compilerOptions = { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.CommonJS };
     const { outputText } = ts.transpileModule(source, { compilerOptions });
     expect(outputText).not.to.match(/await using /);
