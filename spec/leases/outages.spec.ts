@@ -178,7 +178,8 @@ describe('A lease while masters fail', function () {
 
   it('is renewed if hung masters respond again before it expires', async () => {
     const lock = await open();
-    const lease = await acquireEverywhere(lock, TTL_MS, true);
+    // The renewal is the first command after a rest, so it takes two timeouts to find that a master hangs.
+    const lease = await acquireEverywhere(lock, 2 * TTL_MS, true);
     await Promise.all(masters.slice(1).map((master) => master.pause()));
     // Only a renewal sends them commands, so this also shows that a renewal has failed.
     const countUnavailable = (): number =>

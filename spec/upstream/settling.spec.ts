@@ -221,9 +221,10 @@ describe('An acquire that cannot succeed, in redlock and in this library', () =>
         lock.tryAcquireLock(null, 'key', TTL_MS).catch((thrown: unknown) => thrown);
       const error = await attempt();
       expect(codeOf(error)).to.equal('NO_QUORUM');
-      // Two of the three masters decide the round, so the third may not have been waited for.
+      // Two of the three masters decide the round, so the third may not have been waited for. Each call waits for a new
+      // connection, which never comes, because the stub has not closed the old one.
       expect(
-        (error as ApplicationException).details.getAsString('masters').match(/:\d+: unreachable \(/g),
+        (error as ApplicationException).details.getAsString('masters').match(/:\d+: timeout \(/g),
       ).to.have.length.at.least(2);
     });
   });
