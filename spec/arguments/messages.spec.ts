@@ -29,9 +29,9 @@ describe('The message of an error', () => {
       const key = 'a\n\x9b2J';
       await lock.acquireLock('123', key, LONG);
       const late = await timeoutOf(lock.acquireLock('123', key, LONG, 0));
-      const twice = await thrownBy(lock.acquireLease('123', [key, key], LONG), BadRequestException, 'BAD_KEY');
+      const listed = await timeoutOf(lock.acquireLease('123', [key, key], LONG, { timeout: 0 }));
 
-      for (const { message } of [late, twice]) expect(message).to.match(/^[ -~]*"a\\u000a\\u009b2J"[ -~]*$/);
+      for (const { message } of [late, listed]) expect(message).to.match(/^[ -~]*"a\\u000a\\u009b2J"[ -~]*$/);
     });
 
     it('names the timeout that ended the call', async () => {
