@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { BadRequestException, ConflictException, ConnectionException } from 'pip-services4-commons-node';
+import { ConflictException, ConnectionException } from 'pip-services4-commons-node';
 import { addressesOf, setForeignLock, thrownBy, useLocks, useMasters } from '../support/locks';
 
 const LONG = 30_000;

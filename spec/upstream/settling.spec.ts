@@ -223,9 +223,9 @@ describe('An acquire that cannot succeed, in redlock and in this library', () =>
       expect(codeOf(error)).to.equal('NO_QUORUM');
       // Two of the three masters decide the round, so the third may not have been waited for. Each call waits for a new
       // connection, which never comes, because the stub has not closed the old one.
-      expect(
-        (error as ApplicationException).details.getAsString('masters').match(/:\d+: timeout \(/g),
-      ).to.have.length.at.least(2);
+      expect((error as ApplicationException).details.getAsString('masters')).to.match(
+        /:\d+ and [\d.]+:\d+: timeout \(/,
+      );
     });
   });
 
