@@ -221,11 +221,10 @@ describe('An acquire that cannot succeed, in redlock and in this library', () =>
         lock.tryAcquireLock(null, 'key', TTL_MS).catch((thrown: unknown) => thrown);
       const error = await attempt();
       expect(codeOf(error)).to.equal('NO_QUORUM');
-      // Two of the three masters decide the round, so the third may not have been waited for. Each call waits for a new
-      // connection, which never comes, because the stub has not closed the old one.
-      expect((error as ApplicationException).details.getAsString('masters')).to.match(
-        /:\d+ and [\d.]+:\d+: timeout \(/,
-      );
+      // Two of the three masters decide the round, so the third may not have been waited for. The stub also rejects
+      // the handshake of a new connection, which a master may or may not have tried when the call's time is up.
+      const reports = (error as ApplicationException).details.getAsString('masters');
+      expect(reports.match(/:\d+: (?:timeout|unreachable) \(/g)).to.have.length.at.least(2);
     });
   });
 
