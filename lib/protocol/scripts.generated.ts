@@ -360,6 +360,13 @@ for i, key in ipairs(KEYS) do
     if not awaited or isReaderToken(holders[awaited]) and not isReaderToken(holder) then awaited = i end
   end
 end
+local function failOnReplica(takenKey)
+  local reply = redis.pcall('set', takenKey, '', 'PX', 1, 'NX')
+  if type(reply) == 'table' and string.find(reply.err or '', 'READONLY', 1, true) then
+    redis.call('set', takenKey, '', 'PX', 1, 'NX')
+  end
+end
+failOnReplica(KEYS[awaited])
 local _, owner, fingerprint, willNotify = describeHolder(KEYS[awaited], holders[awaited])
 fingerprints[awaited] = fingerprint or fingerprints[awaited]
 local isReserved = isReservation(holders[awaited])
@@ -661,6 +668,12 @@ if not value or isOurs or isReservedForUs then
   end
   return grant(KEYS, token, ttlMs, isOurs, fencingToken, waiterId)
 end
+local function failOnReplica(takenKey)
+  local reply = redis.pcall('set', takenKey, '', 'PX', 1, 'NX')
+  if type(reply) == 'table' and string.find(reply.err or '', 'READONLY', 1, true) then
+    redis.call('set', takenKey, '', 'PX', 1, 'NX')
+  end
+end
 local function isReaderToken(text, start)
   local kindAt = (start or 1) + 14
   return string.sub(text, kindAt, kindAt + 4 - 1) == '8fff'
@@ -793,6 +806,7 @@ local function describeHolder(key, value)
   end
   return '', '', fingerprintReaders(key, othersInIndex(key, {}) or othersInList(value, {})), true
 end
+failOnReplica(key)
 local holderId, owner, fingerprint, willNotify = describeHolder(key, value)
 local position = -1
 if waiterId then
@@ -1028,6 +1042,12 @@ if not value and not hasYielded or isOurs or isReservedForUs then
   end
   return grant(KEYS, token, ttlMs, isOurs, fencingToken, waiterId)
 end
+local function failOnReplica(takenKey)
+  local reply = redis.pcall('set', takenKey, '', 'PX', 1, 'NX')
+  if type(reply) == 'table' and string.find(reply.err or '', 'READONLY', 1, true) then
+    redis.call('set', takenKey, '', 'PX', 1, 'NX')
+  end
+end
 local function isReaderToken(text, start)
   local kindAt = (start or 1) + 14
   return string.sub(text, kindAt, kindAt + 4 - 1) == '8fff'
@@ -1260,6 +1280,7 @@ local function findPermit(key, permitCount)
   end
   return free, remainingMs, otherPermitCount
 end
+if value then failOnReplica(key) end
 local permitCount = permitCountOf(token)
 local holderId, owner, keyFingerprint, willNotify = describeHolder(key, value or 'next:')
 local freePermit, remainingMs, otherPermitCount, holdersFingerprint = findPermit(key, permitCount)
@@ -1741,6 +1762,13 @@ if others.areReaders and (isOurs or others.count < 1000 and writerAliveMs == 0) 
   return reply
 end
 local remainingMs = redis.call('pttl', key)
+local function failOnReplica(takenKey)
+  local reply = redis.pcall('set', takenKey, '', 'PX', 1, 'NX')
+  if type(reply) == 'table' and string.find(reply.err or '', 'READONLY', 1, true) then
+    redis.call('set', takenKey, '', 'PX', 1, 'NX')
+  end
+end
+if remainingMs ~= -2 then failOnReplica(key) end
 if others.areReaders and writerAliveMs > 0 and (remainingMs < 0 or writerAliveMs < remainingMs) then
   remainingMs = writerAliveMs
 end

@@ -1,7 +1,8 @@
 import { expect } from 'chai';
-import type { RedisLock } from '../../lib';
-import { addressesOf, useLocks } from '../support/locks';
+import type { Locker, RedisLock } from '../../lib';
+import { addressesOf, GENEROUS_TIMEOUTS, useLocks } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
+import { replicate } from '../support/replicate';
 import { TcpSwitch } from '../support/TcpSwitch';
 import { useSlowRecoveries } from '../support/slowRecoveries';
 import { until } from '../support/until';
@@ -57,6 +58,30 @@ describe('A master that is demoted to a replica', () => {
         await until(() => stateOf(lock) === 'ready', 'the master is ready');
       });
     }
+  }
+
+  for (const [kind, lockerOf] of Object.entries<(lock: RedisLock) => Locker>({
+    'a mutex': (lock) => lock.mutex('key'),
+    'a lock on several keys': (lock) => lock.mutex(['key', 'other']),
+    'a permit': (lock) => lock.semaphore('key', 1),
+    'a read lock': (lock) => lock.readWriteLock('key').read,
+  })) {
+    it(`does not refuse ${kind} because of a lock whose release the new master has missed`, async () => {
+      const [previous, promoted] = [serverAt(0), serverAt(3)];
+      await replicate(previous, promoted);
+      const alias = await TcpSwitch.start(previous.port);
+      aliases.push(alias);
+      const lock = await locks.open({ connections: addressesOf([alias]), options: GENEROUS_TIMEOUTS });
+      // Readers do not exclude each other, so the read lock is refused because of a writer.
+      const lease = await (kind === 'a read lock' ? lock.mutex('key') : lockerOf(lock)).acquire({ ttl: TTL });
+      await until(async () => Number(await promoted.command('DBSIZE')) > 0, 'the replica has the lock');
+      await promoted.command('REPLICAOF', 'NO', 'ONE');
+      await lease.release();
+      await replicate(promoted, previous);
+      alias.redirectTo(promoted.port);
+
+      expect(await lockerOf(lock).tryAcquire()).to.not.equal(null);
+    });
   }
 
   it('keeps its vote after it drops the replication history from before its promotion', async () => {

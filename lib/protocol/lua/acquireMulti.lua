@@ -83,6 +83,8 @@ for i, key in ipairs(KEYS) do
   end
 end
 
+include('failOnReplica')
+failOnReplica(KEYS[awaited])
 local _, owner, fingerprint, willNotify = describeHolder(KEYS[awaited], holders[awaited])
 fingerprints[awaited] = fingerprint or fingerprints[awaited]
 -- Among readers, the first one counts as the holder, so that the caller can recognize a slow reader too.

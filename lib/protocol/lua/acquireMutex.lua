@@ -52,7 +52,9 @@ if not value or isOurs or isReservedForUs then
 end
 
 -- Someone else has the key. Queue the caller, and tell it who holds the lock.
+include('failOnReplica')
 include('describeHolder')
+failOnReplica(key)
 local holderId, owner, fingerprint, willNotify = describeHolder(key, value)
 local position = -1
 if waiterId then

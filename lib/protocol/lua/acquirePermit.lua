@@ -64,8 +64,10 @@ if not value and not hasYielded or isOurs or isReservedForUs then
   return grant(KEYS, token, ttlMs, isOurs, fencingToken, waiterId)
 end
 
+include('failOnReplica')
 include('describeHolder')
 include('findPermit')
+if value then failOnReplica(key) end
 local permitCount = permitCountOf(token)
 -- After yielding, the key has just been reserved for the earlier waiter.
 local holderId, owner, keyFingerprint, willNotify = describeHolder(key, value or RESERVED_PREFIX)

@@ -85,6 +85,8 @@ end
 
 -- The caller should retry when the key expires, or when the writer ahead of it turns out to be unresponsive.
 local remainingMs = redis.call('pttl', key)
+include('failOnReplica')
+if remainingMs ~= -2 then failOnReplica(key) end
 if others.areReaders and writerAliveMs > 0 and (remainingMs < 0 or writerAliveMs < remainingMs) then
   remainingMs = writerAliveMs
 end
