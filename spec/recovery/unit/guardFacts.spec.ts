@@ -7,60 +7,13 @@ import { GuardStore } from '../../../lib/admission/GuardStore';
 import { hostTimestamp } from '../../../lib/admission/hostClock';
 import type { MasterView, Membership } from '../../../lib/admission/membership';
 import type { Master } from '../../../lib/master/Master';
-import { parseServerInfo, type ServerInfo } from '../../../lib/master/ServerInfo';
-import {
-  decodeGuardState,
-  encodeGuardState,
-  type GuardState,
-  type MembershipEntry,
-} from '../../../lib/protocol/guardRecord';
-import { READ_GUARD } from '../../../lib/protocol/guardScripts';
-import { buildEntry, buildGuardState, LEGACY, OTHER, OWN, ownMembership } from './guardStates';
+import { encodeGuardState, type GuardState } from '../../../lib/protocol/guardRecord';
+import { buildGuardState, LEGACY, OTHER, OWN, ownMembership } from './guardStates';
+import { CLOCK_MS, entryOfAge, RecordKeeper } from './RecordKeeper';
 
-const CLOCK_MS = 1_000_000;
 const GUARD_MS = 60_000;
 const BALLOT = ballotFor(undefined, 'incarnation', 1_000);
 const LATER_BALLOT = ballotFor(BALLOT, 'replacement', 2_000);
-
-/** A master that has nothing but a guard record. */
-class RecordKeeper {
-  readonly state = { kind: 'ready' };
-  readonly endpoint = { db: 0 };
-  stateText = '';
-  format1RunId: string | null = null;
-  guardOverride: string | null = null;
-  server: Partial<ServerInfo> = {};
-
-  constructor(readonly address: string) {}
-
-  get guardState(): GuardState | null {
-    return decodeGuardState(this.stateText);
-  }
-
-  readonly runScript = async (
-    script: unknown,
-    _keys: unknown,
-    [expected, next]: readonly unknown[],
-  ): Promise<unknown> => {
-    if (script === READ_GUARD)
-      return [CLOCK_MS, '2', this.stateText, null, this.format1RunId, null, null, this.guardOverride];
-    if (expected !== this.stateText) return 0;
-    this.stateText = String(next);
-    return 1;
-  };
-
-  updateProof(): void {}
-  discardVotesInFlight(): void {}
-  restartAdmission(): void {}
-  reconnect(): void {}
-}
-
-/** An entry whose last heartbeat has this age by the master's clock. */
-function entryOfAge(ageMs: number, overrides: Partial<MembershipEntry> = {}): MembershipEntry {
-  const lastHeartbeat = { hostId: '', uptimeMs: 1 + ageMs, wallMs: Date.now() - ageMs };
-  const heartbeatReceipt = { heartbeatUptimeMs: lastHeartbeat.uptimeMs, masterClockMs: CLOCK_MS - ageMs };
-  return buildEntry({ status: 'admitted', lastHeartbeat, heartbeatReceipt, ...overrides });
-}
 
 describe('The guard record of a master', () => {
   let clock: SinonFakeTimers;
@@ -82,13 +35,7 @@ describe('The guard record of a master', () => {
   /** Stores a guard state, if one is given, and lets the store read the master. By default, the incarnation is new. */
   function read(state: Partial<GuardState> | null, master = a): Promise<GuardReading> {
     if (state !== null) master.stateText = encodeGuardState(buildGuardState({ startedAtMs: CLOCK_MS, ...state }));
-    return store.refresh({
-      master: master as unknown as Master,
-      server: { ...parseServerInfo('run_id:run\r\n', 1, null), ...master.server },
-      runScript: master.runScript,
-      signal: new AbortController().signal,
-      connectedAtMs: performance.now(),
-    });
+    return store.refresh(master.connect());
   }
 
   /** What a process that has just started makes of master A. */

@@ -1,0 +1,67 @@
+import type { AdmissionContext } from '../../../lib/admission/guardReading';
+import type { Master } from '../../../lib/master/Master';
+import { parseServerInfo, type ServerInfo } from '../../../lib/master/ServerInfo';
+import { decodeGuardState, type GuardState, type MembershipEntry } from '../../../lib/protocol/guardRecord';
+import { READ_GUARD } from '../../../lib/protocol/guardScripts';
+import { buildEntry } from './guardStates';
+
+/** The time on the clock of every {@link RecordKeeper}. */
+export const CLOCK_MS = 1_000_000;
+
+/** A master that has nothing but a guard record. */
+export class RecordKeeper {
+  readonly state = { kind: 'ready' };
+  readonly endpoint = { db: 0 };
+  stateText = '';
+  format1RunId: string | null = null;
+  format1Entry: string | null = null;
+  claim: string | null = null;
+  guardOverride: string | null = null;
+  highestFencingToken = 0;
+  /** Whether a write has told the master to put its fencing counter ahead of its clock. */
+  isCounterAboveClock = false;
+  server: Partial<ServerInfo> = {};
+
+  constructor(readonly address: string) {}
+
+  get guardState(): GuardState | null {
+    return decodeGuardState(this.stateText);
+  }
+
+  /** @param signal fires when the connection is lost */
+  connect(signal = new AbortController().signal): AdmissionContext {
+    return {
+      master: this as unknown as Master,
+      server: { ...parseServerInfo('run_id:run\r\n', 1, null), ...this.server },
+      runScript: this.runScript,
+      signal,
+      connectedAtMs: performance.now(),
+    };
+  }
+
+  readonly runScript = async (script: unknown, _keys: unknown, args: readonly unknown[]): Promise<unknown> => {
+    if (script === READ_GUARD) {
+      const { stateText, highestFencingToken, format1RunId, format1Entry, claim, guardOverride } = this;
+      return [CLOCK_MS, '2', stateText, String(highestFencingToken), format1RunId, format1Entry, claim, guardOverride];
+    }
+    const [expected, next, , minFencingToken, isAboveClock] = args;
+    if (expected !== this.stateText) return 0;
+    this.stateText = String(next);
+    this.highestFencingToken = Math.max(this.highestFencingToken, Number(minFencingToken));
+    this.isCounterAboveClock ||= isAboveClock === '1';
+    return 1;
+  };
+
+  updateProof(): void {}
+  discardVotesInFlight(): void {}
+  restartAdmission(): void {}
+  reconnect(): void {}
+  reportNotVoting(): void {}
+}
+
+/** An entry whose last heartbeat has this age by the master's clock. */
+export function entryOfAge(ageMs: number, overrides: Partial<MembershipEntry> = {}): MembershipEntry {
+  const lastHeartbeat = { hostId: '', uptimeMs: 1 + ageMs, wallMs: Date.now() - ageMs };
+  const heartbeatReceipt = { heartbeatUptimeMs: lastHeartbeat.uptimeMs, masterClockMs: CLOCK_MS - ageMs };
+  return buildEntry({ status: 'admitted', lastHeartbeat, heartbeatReceipt, ...overrides });
+}
