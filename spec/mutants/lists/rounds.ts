@@ -98,4 +98,28 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     spec: 'spec/handover/unit/QuorumLock.spec.ts',
     title: 'may be deleted only from the masters',
   },
+  {
+    bug: 'a repair undoes a forced release',
+    file: 'lib/protocol/lua/repair.lua',
+    text: ' or isRevoked(key, token)',
+    replacement: '',
+    spec: 'spec/leases/unit/otherProcesses.spec.ts',
+    title: 'is not repaired on a master where it was released by force',
+  },
+  {
+    bug: "a repair replaces another client's token",
+    file: 'lib/protocol/lua/repair.lua',
+    text: 'otherHolders[i] = others or false',
+    replacement: 'otherHolders[i] = false',
+    spec: 'spec/leases/repair-on-busy-key.spec.ts',
+    title: 'keeps the token of an attempt',
+  },
+  {
+    bug: 'the expiry of a drop-in lease deletes a lock that another process has extended',
+    file: 'lib/lease/QuorumLease.ts',
+    text: 'leasesWithSharedToken.has(this)',
+    replacement: 'false',
+    spec: 'spec/leases/unit/otherProcesses.spec.ts',
+    title: 'stays when the lease of the drop-in class expires',
+  },
 ];

@@ -48,6 +48,13 @@ describe('A bootstrap', () => {
     expect(isFounder('ABC', inOne, ...viewsOf('BC', inBoth))).to.equal(false);
   });
 
+  it('waits for a membership with which no joint quorum can be formed, even on a master that it shares', () => {
+    const shared = buildView('A', { memberships: { [OTHER]: 'ABC', between: 'ABD' }, hasOutlivedGuard: true });
+    const peers = [buildView('D', { memberships: { between: 'ABD' }, hasOutlivedGuard: true }), buildView('E')];
+
+    expect(decideAdmission(ownMembership('ADE'), shared, peers, false).kind).to.equal('await-membership-expiry');
+  });
+
   it('does not trust the fencing counter of a founder that has restarted', () => {
     const founders = [buildView('A', { hasServed: true }), buildView('A', { hasRunForGuard: true })];
 

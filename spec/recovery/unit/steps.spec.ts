@@ -1,0 +1,364 @@
+/**
+ * The steps of a recovery, taken one at a time, so that a test can change a guard record at an exact point. A is the
+ * candidate. The masters have no locks, and the copy is a stub that lets a test act while it is in progress.
+ */
+import { setImmediate } from 'node:timers/promises';
+import { expect } from 'chai';
+import { createSandbox, type SinonFakeTimers, type SinonStub } from 'sinon';
+import { ballotFor } from '../../../lib/admission/crashVector';
+import type { GuardReading } from '../../../lib/admission/guardReading';
+import { GuardStore } from '../../../lib/admission/GuardStore';
+import { hostTimestamp } from '../../../lib/admission/hostClock';
+import { LockCopier } from '../../../lib/admission/LockCopier';
+import { Recovery } from '../../../lib/admission/Recovery';
+import { MasterError } from '../../../lib/master/errors';
+import type { Master } from '../../../lib/master/Master';
+import { ROUND_LIMIT_MS } from '../../../lib/protocol/constants';
+import {
+  encodeClaim,
+  encodeGuardState,
+  type GuardState,
+  type MembershipEntry,
+} from '../../../lib/protocol/guardRecord';
+import { buildGuardState, LEGACY, OTHER, OWN, ownMembership } from './guardStates';
+import { CLOCK_MS, entryOfAge, RecordKeeper } from './RecordKeeper';
+
+/** The id of the entry that covers only our key prefix. */
+const PREFIX = 'prefix';
+const MEMBERSHIP = { ...ownMembership('ABC'), prefixScopedId: PREFIX };
+
+const firstBallotOf = (id: string): string => ballotFor(undefined, id, CLOCK_MS);
+const laterBallotOf = (id: string): string => ballotFor(firstBallotOf(id), 'replacement', CLOCK_MS);
+
+describe('A recovery', () => {
+  const sandbox = createSandbox();
+  let clock: SinonFakeTimers;
+  let copy: SinonStub;
+  let a: RecordKeeper, b: RecordKeeper, c: RecordKeeper;
+  let store: GuardStore;
+  let recovery: Recovery;
+
+  function startProcess(driftFactor = 0.01): void {
+    const masters = [a, b, c] as unknown as Master[];
+    store = new GuardStore(MEMBERSHIP, masters, false);
+    recovery = new Recovery(masters, store, driftFactor, 0, { warnOnce: () => {} });
+  }
+
+  beforeEach(() => {
+    clock = sandbox.useFakeTimers({ toFake: ['performance', 'hrtime', 'Date'], now: CLOCK_MS });
+    copy = sandbox.stub(LockCopier.prototype, 'copy').resolves(true);
+    [a, b, c] = [new RecordKeeper('A'), new RecordKeeper('B'), new RecordKeeper('C')];
+    for (const master of [a, b, c]) master.server = { runId: master.address };
+    startProcess();
+  });
+  afterEach(() => sandbox.restore());
+
+  /** By default, the master has just lost its data. */
+  function setState(master: RecordKeeper, state: Partial<GuardState> = {}): void {
+    const identity = { incarnation: master.address, runId: master.address, startedAtMs: CLOCK_MS };
+    master.stateText = encodeGuardState(buildGuardState({ ...identity, ...state }));
+  }
+
+  /** Makes a master one that is admitted under these ids. `notes` has the ballots that it knows besides its own. */
+  function admit(master: RecordKeeper, ids = [OWN], notes: Readonly<Record<string, string>> = {}): void {
+    const vector = { [master.address]: firstBallotOf(master.address), ...notes };
+    setState(master, {
+      entries: Object.fromEntries(ids.map((id) => [id, entryOfAge(0, { members: [...'ABC'] })])),
+      vectors: Object.fromEntries(ids.map((id) => [id, vector])),
+    });
+  }
+
+  const read = (master: RecordKeeper, signal?: AbortSignal): Promise<GuardReading> =>
+    store.refresh(master.connect(signal));
+
+  /** Admits both peers, and lets the process connect to them. */
+  async function admitPeers(ids = [OWN]): Promise<void> {
+    for (const peer of [b, c]) admit(peer, ids);
+    await Promise.all([read(b), read(c)]);
+  }
+
+  /** Takes one step without its sleep, and returns the ids under which A is then admitted. */
+  async function step(): Promise<readonly string[]> {
+    const stepping = recovery.step(await read(a));
+    await setImmediate();
+    recovery.wake();
+    await stepping;
+    return Object.entries(a.guardState?.entries ?? {}).flatMap(([id, { status }]) => (status === 'admitted' ? id : []));
+  }
+
+  describe('does not bootstrap empty masters', () => {
+    it('before it has read a peer that is still connecting', async () => {
+      c.state.kind = 'connecting';
+      await read(b);
+      expect(await step()).to.eql([]);
+
+      await read(c);
+      expect(await step()).to.eql([OWN]);
+    });
+
+    it('with the reading of a connection that has been lost since', async () => {
+      const connection = new AbortController();
+      await Promise.all([read(b), read(c, connection.signal)]);
+      connection.abort();
+      c.state.kind = 'connecting';
+
+      expect(await step()).to.eql([]);
+    });
+
+    it('until two readings of every peer agree', async () => {
+      await Promise.all([read(b), read(c)]);
+      b.stateText = '';
+
+      expect([await step(), await step()]).to.eql([[], [OWN]]);
+    });
+
+    for (const [entryId, user] of [
+      [OWN, 'our membership'],
+      [LEGACY, 'an earlier release'],
+    ] as const) {
+      it(`that it has seen in use by ${user}, and tells later processes of the loss`, async () => {
+        await admitPeers([entryId]);
+        for (const peer of [b, c]) peer.stateText = '';
+        expect(await step()).to.eql([]);
+
+        startProcess();
+        expect(store.viewOf(await read(a)).isPristine).to.equal(false);
+      });
+    }
+  });
+
+  describe('admits a founder', () => {
+    it('with the highest fencing token of its peers', async () => {
+      b.highestFencingToken = 7;
+      await Promise.all([read(b), read(c)]);
+
+      expect(await step()).to.eql([OWN]);
+      expect(a).to.include({ highestFencingToken: 7, isCounterAboveClock: false });
+    });
+
+    it('with the ballots of the other founders, which their replacements must exceed', async () => {
+      await Promise.all([read(b), read(c)]);
+      await step();
+
+      expect(a.guardState?.vectors?.[OWN]).to.have.keys('A', 'B', 'C');
+    });
+
+    it('with a counter ahead of its clock if all masters have restarted while they were idle', async () => {
+      for (const master of [a, b, c]) {
+        setState(master);
+        master.server = { ...master.server, uptimeS: 3_600 };
+      }
+      await Promise.all([read(b), read(c)]);
+
+      expect(await step()).to.eql([OWN]);
+      expect(a.isCounterAboveClock).to.equal(true);
+    });
+
+    it('with a counter ahead of its clock if it is behind the only peer that can be reached', async () => {
+      setState(b, { origin: 'pristine', vectors: { [OWN]: { B: firstBallotOf('B') } } });
+      await read(b);
+
+      expect([await step(), await step()]).to.eql([[], [OWN]]);
+      expect(a.isCounterAboveClock).to.equal(true);
+    });
+  });
+
+  describe('by a copy', () => {
+    beforeEach(() => admitPeers());
+
+    for (const [title, change] of [
+      ['is not admitted', (): void => setState(c, { entries: { [OWN]: entryOfAge(0, { status: 'lapsed' }) } })],
+      ['is admitted only for a key prefix', (): void => admit(c, [PREFIX])],
+    ] as const) {
+      it(`takes no source that ${title}`, async () => {
+        change();
+
+        expect(await step()).to.eql([]);
+        expect(copy.called).to.equal(false);
+      });
+    }
+
+    it('notes the ballot for every entry of a source', async () => {
+      await step();
+      const { entries, vectors } = b.guardState as GuardState;
+      setState(b, { entries: { ...entries, [PREFIX]: entryOfAge(0) }, vectors: { ...vectors, [PREFIX]: {} } });
+      await store.note(await read(a), [await read(b)]);
+
+      expect(b.guardState?.vectors?.[PREFIX]).to.include.keys('A');
+    });
+
+    it('does not count if a source is superseded meanwhile', async () => {
+      copy.callsFake(async () => {
+        admit(c, [OWN], { B: laterBallotOf('B') });
+        return true;
+      });
+
+      expect(await step()).to.eql([]);
+      expect(copy.called).to.equal(true);
+    });
+
+    it('keeps the fencing counter of a source that is unreachable afterwards', async () => {
+      const connection = new AbortController();
+      b.highestFencingToken = 7;
+      await read(b, connection.signal);
+      copy.callsFake(async () => {
+        connection.abort();
+        return true;
+      });
+
+      expect(await step()).to.eql([OWN]);
+      expect(a.highestFencingToken).to.equal(7);
+    });
+
+    it('of a key prefix admits the master only for that prefix', async () => {
+      setState(a, { entries: { [PREFIX]: entryOfAge(0, { status: 'pending', copiedInto: 'A' }) } });
+
+      expect(await step()).to.eql([PREFIX]);
+    });
+  });
+
+  // The other membership's processes may have the default drift factor, even if ours is lower.
+  for (const [ownFactor, worstFactor] of [
+    [0, 0.01],
+    [0.25, 0.25],
+  ] as const) {
+    it(`waits for the rounds of another membership, with a drift factor of ${ownFactor}`, async () => {
+      startProcess(ownFactor);
+      await admitPeers([OWN, OTHER]);
+      expect(await step()).to.eql([]);
+      clock.tick((ROUND_LIMIT_MS * (1 + worstFactor)) / (1 - worstFactor));
+      expect(await step()).to.eql([]);
+
+      clock.tick(ROUND_LIMIT_MS);
+      expect(await step()).to.eql([OWN]);
+    });
+  }
+
+  it('does not end a quarantine after a failed copy if another process has taken the claim meanwhile', async () => {
+    admit(b);
+    await read(b);
+    await step();
+    await read(a);
+    clock.tick(1.05 * MEMBERSHIP.guardMs);
+    copy.onFirstCall().callsFake(async () => {
+      a.claim = encodeClaim({ processId: crypto.randomUUID(), stepMs: 0, renewedAt: hostTimestamp() });
+      throw new MasterError(b.address, 'no-permission', 'SCAN is denied');
+    });
+    expect(await step()).to.eql([]);
+    expect(copy.called).to.equal(true);
+
+    a.claim = null;
+    expect(await step()).to.eql([OWN]);
+  });
+
+  describe('takes over an admission in format 1', () => {
+    beforeEach(async () => {
+      await admitPeers();
+      copy.resolves(false);
+      [a.format1RunId, a.format1Entry] = ['A', 'sound A'];
+    });
+
+    it('only for our key prefix', async () => {
+      expect(await step()).to.eql([PREFIX]);
+    });
+
+    it('unless the server may have replaced another', async () => {
+      setState(a, { origin: 'promotion' });
+
+      expect(await step()).to.eql([]);
+    });
+  });
+
+  describe('of a server that a peer shows to be superseded', () => {
+    async function supersedeA(): Promise<GuardReading> {
+      setState(a, { vectors: { [OWN]: { A: firstBallotOf('A') } } });
+      const reading = await read(a);
+      admit(b, [OWN], { A: laterBallotOf('A') });
+      await read(b);
+      return reading;
+    }
+
+    it('starts over, which takes its vote away', async () => {
+      const restartAdmission = sandbox.spy(a, 'restartAdmission');
+      await supersedeA();
+
+      expect(restartAdmission.called).to.equal(true);
+    });
+
+    it('cannot end with an admission that was decided before', async () => {
+      expect(await store.markAdmitted(await supersedeA(), OWN, store.fencingFloorFrom([]))).to.equal(false);
+    });
+  });
+
+  describe('reads a guard record', () => {
+    it('without giving a proof to a master that is not admitted', async () => {
+      const updateProof = sandbox.spy(a, 'updateProof');
+      setState(a, { entries: { [OWN]: entryOfAge(0, { status: 'pending' }) } });
+      await read(a);
+
+      expect(updateProof.called).to.equal(false);
+    });
+
+    it('without losing sight of another membership through a late reply on an abandoned connection', async () => {
+      admit(a, [OTHER]);
+      const connection = new AbortController();
+      const late = { ...a.connect(connection.signal), runScript: sandbox.stub() };
+      late.runScript.callsFake(async (...args: Parameters<RecordKeeper['runScript']>) => {
+        connection.abort();
+        await read(a);
+        return a.runScript(...args);
+      });
+      await store.refresh(late);
+
+      expect(store.overlapping.map(({ id }) => id)).to.eql([OTHER]);
+    });
+  });
+
+  describe('writes a heartbeat', () => {
+    const longGuardMs = 5 * MEMBERSHIP.guardMs;
+    const writeHeartbeat = async (): Promise<boolean> => store.writeHeartbeat(await read(a), OWN);
+
+    it('that keeps the longer guard of a process that is already waiting', async () => {
+      setState(a, { entries: { [OWN]: entryOfAge(0, { status: 'pending', guardMs: longGuardMs }) } });
+      await writeHeartbeat();
+
+      expect(a.guardState?.entries[OWN]?.guardMs).to.equal(longGuardMs);
+    });
+
+    it("that stores the operator's guard, which other memberships do not read", async () => {
+      admit(a);
+      a.guardOverride = String(longGuardMs);
+      await writeHeartbeat();
+
+      expect(a.guardState?.entries[OWN]?.guardMs).to.equal(longGuardMs);
+    });
+
+    it('that withdraws the promise of options.durable once no process makes it', async () => {
+      setState(a, { durableAtMs: CLOCK_MS - 2 * MEMBERSHIP.guardMs });
+      await writeHeartbeat();
+
+      expect(a.guardState?.durableAtMs).to.equal(undefined);
+    });
+
+    it("if the stored one may look fresh only because the master's clock was set back", async () => {
+      clock.tick(1_000);
+      admit(a);
+      await writeHeartbeat();
+      const state = a.guardState as GuardState;
+      const entry = state.entries[OWN] as MembershipEntry;
+      a.state.kind = 'connecting';
+      const isWrittenWithReceiptAt = async (masterClockMs: number): Promise<boolean> => {
+        const heartbeatReceipt = { ...entry.heartbeatReceipt, masterClockMs };
+        setState(a, { ...state, entries: { [OWN]: { ...entry, heartbeatReceipt } } });
+        const before = a.stateText;
+        clock.tick(1);
+        startProcess();
+        await writeHeartbeat();
+        return a.stateText !== before;
+      };
+
+      expect(await isWrittenWithReceiptAt(CLOCK_MS)).to.equal(false);
+      expect(await isWrittenWithReceiptAt(CLOCK_MS + MEMBERSHIP.guardMs)).to.equal(true);
+    });
+  });
+});
