@@ -2,9 +2,10 @@
  * Handles an options argument that is not a plain object. JavaScript callers pass an AbortSignal, an AbortController or a
  * Map there. Such objects have no enumerable properties, so they would otherwise count as "no options" without a word.
  */
-import { plainObjectKeys } from '../contract/Context';
+import { letterDistance } from '../config/Section';
+import { type ContextLike, plainObjectKeys } from '../contract/Context';
 import { printable } from '../contract/printable';
-import { isAbortSignal, OPTION_NAMES, type CallWithOptions } from './checkOptions';
+import { findCloseOptions, isAbortSignal, OPTION_NAMES, type CallWithOptions } from './checkOptions';
 
 /** Names the method of `Lock` that warns of a misused call. A symbol cannot clash with a member of a user's subclass. */
 export const WARN = Symbol('warn');
@@ -44,9 +45,12 @@ export function warnOfTrailingSignal(lock: WarningSink, argument: unknown, call:
 
 /** Warns if the first argument of `open` or `close` looks like a setting rather than a context. */
 export function warnOfIgnoredContext(lock: WarningSink, context: unknown, call: 'open' | 'close'): void {
-  const settings = plainObjectKeys(context).filter((name) => /drain|timeout|signal|wait|grace/i.test(name));
+  if (call === 'close' && findCloseOptions(context as ContextLike, null) === context) return;
+  const settings = plainObjectKeys(context).filter(
+    (name) => /drain|timeout|signal|wait|grace/i.test(name) || letterDistance(name.toLowerCase(), 'drain') <= 1,
+  );
   const ignored = typeof context === 'number' ? 'a number' : isAbortSignal(context) ? 'a signal' : settings.join(', ');
-  if (ignored === '' || (call === 'close' && ignored === 'drain')) return;
+  if (ignored === '') return;
   const remedy =
     call === 'open'
       ? 'Set options.connect_timeout to limit it, or call close() to cancel it'

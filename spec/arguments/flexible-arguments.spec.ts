@@ -119,6 +119,7 @@ describe('The arguments of a call', () => {
     ['open', 'a timeout', (lock) => lock.open(untyped({ timeout: 5000 }))],
     ['close', 'a number', (lock) => lock.close(untyped(5000))],
     ['close', 'a misspelled drain', (lock) => lock.close(untyped({ drainMs: 5000 }))],
+    ['close', 'a drain with transposed letters', (lock) => lock.close(untyped({ drian: 5000 }))],
   ];
   /* eslint-enable @typescript-eslint/unbound-method */
   for (const [name, argument, call] of ignored) {
@@ -128,6 +129,14 @@ describe('The arguments of a call', () => {
       expect(warnings.filter((warning) => warning.startsWith(`${name}() ignores`))).to.have.lengthOf(1);
     });
   }
+
+  it('cause no warning if close() rejects them, or if they are meant as a context', async () => {
+    const lock = await open();
+    await thrownBy(lock.close(untyped({ Drain: 5000 })), ConfigException, 'BAD_OPTION');
+    await lock.close(untyped({ trace_id: '1', domain: 'orders' }));
+
+    expect(warnings.filter((warning) => warning.startsWith('close() ignores'))).to.eql([]);
+  });
 
   const advised: readonly (readonly [advice: string, (lock: RedisLock) => unknown])[] = [
     ['The period must be', (lock) => oncePer(lock.mutex('key'), untyped('5000'), work)],
