@@ -49,7 +49,7 @@ export function isRealClient(client: RedisClient | undefined): boolean {
  * @throws ConfigException BAD_CONNECTION if the settings of a client cannot be copied, BAD_OPTION if an option is invalid
  */
 export function sharedLockFor(clients: ReadonlySet<RedisClient>, options: DropInOptions): RedisLock {
-  const found = sharedBy(clients).find((shared) => areSameOptions(shared.options.given, options.given));
+  const found = sharedBy(clients).find((shared) => areSameOptions(shared.options, options));
   if (found === undefined) {
     const shared: SharedLock = { clients: [...clients], options, lock: newLock([...clients], options) };
     for (const client of clients) sharedLocks.set(client, [...(sharedLocks.get(client) ?? []), shared]);
@@ -77,18 +77,22 @@ function sharedBy(clients: ReadonlySet<RedisClient>): readonly SharedLock[] {
  * Any two loggers count as equal, and so do any two `counters`. A program that passes a child logger per request would
  * otherwise leak connections.
  */
-function areSameOptions(left: RedisLockOptions, right: RedisLockOptions): boolean {
+function areSameOptions(left: DropInOptions, right: DropInOptions): boolean {
   const comparable = (options: RedisLockOptions & { readonly counters?: unknown }): object => ({
     ...options,
     logger: Boolean(options.logger),
     counters: Boolean(options.counters),
   });
-  return left === right || isDeepStrictEqual(comparable(left), comparable(right));
+  const partsOf = ({ given, connectionSettings }: DropInOptions): object => [comparable(given), connectionSettings];
+  return left === right || isDeepStrictEqual(partsOf(left), partsOf(right));
 }
 
 function newLock(clients: readonly KnownClient[], options: DropInOptions): RedisLock {
   const isSingleServer = clients.length === 1 && clients.every(isStandalone);
-  return new RedisLock([...clients], options.forRedisLock(isSingleServer));
+  return new RedisLock(
+    { ...options.connectionSettings, connections: [...clients] },
+    options.forRedisLock(isSingleServer),
+  );
 }
 
 const isStandalone = (client: KnownClient): boolean =>

@@ -60,7 +60,7 @@ const SPELLINGS = [
 
 /** Matches the sections in which clients nest their connection settings, and then the name of a setting. */
 const NESTED_SETTING =
-  /^(?:(?:socket|auth|tls|ssl|defaults|\w*options?|(?:cluster|sentinels)\.\d+(?=\.(?!host$|port$)))\.)*([^.]*)/i;
+  /^(?:(?:redis|socket|auth|tls|ssl|defaults|\w*options?|(?:cluster|sentinels)\.\d+(?=\.(?!host$|port$)))\.)*([^.]*)/i;
 
 /** A section with one of these names, such as `database`, belongs to another part of the application. */
 const SINGLE_VALUES = ['host', 'port', 'db', 'uri', 'path', 'master_name', 'role', 'username', 'password'];

@@ -9,10 +9,11 @@ import { readClientSettings } from './clientSettings';
 import { CONNECTION_KEYS, type ConnectionConfig } from './ConnectionConfig';
 import { readCredentials } from './credentials';
 import { findCriticalSetting, type CriticalSetting } from './criticalSettings';
+import { KNOWN_OPTIONS } from './LockOptions';
 import type { RedisTarget } from './MasterEndpoint';
-import { DEFAULT_PORT } from './redisUri';
+import { DEFAULT_PORT, parseUri } from './redisUri';
 import type { Section } from './Section';
-import { isDisabled } from './tls';
+import { isDisabled, isSchemeKey, isTlsFlag, requestsTls, SET_ON_CLIENT } from './tls';
 
 /** What a connection uses, under the names of its settings. */
 type Values = Readonly<Record<string, string | number | boolean | null | undefined>>;
@@ -39,16 +40,78 @@ export function rejectIgnoredSettings(
       const values = valuesOf(connection, credentials);
       // These two are harmless without Sentinels. To node-redis, for example, `name` is the name of the client.
       if (['master_name', 'role'].includes(setting.name) && values['role'] === undefined) return false;
-      return String(values[setting.name] ?? '').trim() !== (setting.name === 'host' ? value.toLowerCase() : value);
+      return !hasValue(values, setting.name, value);
     });
     if (differing !== undefined) throw ignoredSettingError(unread, setting, differing);
   }
 }
 
+/**
+ * Removes the settings that only repeat what every connection's client uses. The checks for TLS settings and misspelt
+ * options would otherwise reject them, although they are in effect.
+ *
+ * @param places the sections outside the connections
+ */
+export function withoutRepeatedSettings(
+  root: Section,
+  places: readonly Section[],
+  connections: readonly ConnectionConfig[],
+): Section {
+  const repeated = places.flatMap((place) =>
+    place
+      .keys()
+      .filter((key) => !KNOWN_OPTIONS.includes(key) && (findCriticalSetting(key) !== null || requestsTls(place, key)))
+      .filter((key) => connections.every(({ client }) => client !== undefined && isUsedBy(client, place, key)))
+      .map((key) => place.fullKey(key)),
+  );
+  return root.filter((key) => !repeated.includes(key));
+}
+
+function isUsedBy(client: InjectedClient, place: Section, key: string): boolean {
+  const value = place.text(key) ?? '';
+  const values = valuesOfClient(client);
+  const path = key.replace(/^(?:(?:redis|socket|defaults|\w*options?)\.)*/i, '');
+  if (isTlsFlag(path) || isSchemeKey(path)) return values['tls'] === requestsTls(place, key);
+  const settings: unknown = readClientSettings(client.unwrap(), '');
+  const own = path
+    .split('.')
+    .reduce((section, name): unknown => Reflect.get(Object(section) as object, name), settings);
+  if (value !== '' && hasValue({ own } as Values, 'own', value)) return true;
+  const name = findCriticalSetting(key)?.name ?? '';
+  return name === 'uri' ? hasUri(values, value) : name in values && hasValue(values, name, value);
+}
+
+function hasUri(values: Values, uri: string): boolean {
+  try {
+    const { target, db, tls, credentials, parameters } = parseUri('', uri);
+    if (!['tcp', 'unix'].includes(target.kind) || parameters.tls.size > 0) return false;
+    const { username, password } = credentials;
+    const parts: Values = {
+      ...valuesOfTarget(target),
+      db: db?.toString(),
+      tls,
+      username,
+      password: password?.reveal(),
+    };
+    return Object.entries(parts).every(([name, part]) => !part || hasValue(values, name, String(part)));
+  } catch {
+    // The caller rejects the setting. Advice on the syntax of a URI that has no effect would mislead.
+    return false;
+  }
+}
+
+function hasValue(values: Values, name: string, value: string): boolean {
+  const own = String(values[name] ?? '').trim();
+  return name === 'host' ? own.toLowerCase() === value.toLowerCase() : own === value;
+}
+
 function valuesOfClient(client: InjectedClient): Values {
-  const { host, port, path, db, name, sentinels, username, password } = readClientSettings(client.unwrap(), '');
+  const settings = readClientSettings(client.unwrap(), '');
+  const { host, port, path, db, name, sentinels, username, password } = settings;
   const role = sentinels ? 'master' : undefined;
-  return { host, port, path, db, role, master_name: name, username: username ?? 'default', password };
+  const tls = Boolean(settings.tls && (!sentinels || settings.enableTLSForSentinelMode));
+  const login = { username: username ?? 'default', password };
+  return { host, port, path, db: db ?? 0, role, master_name: name, tls, key_prefix: client.keyPrefix(), ...login };
 }
 
 function valuesOfTarget(target: RedisTarget): Values {
@@ -80,7 +143,7 @@ function ignoredSettingError(
   // A URI cannot have keys beside it, and `connection.db` would not apply to a client.
   const isInUri = (section.has('uri') || section.has('url')) && ['host', 'port', 'db'].includes(name);
   const place = isInUri ? `Put it in the URI of ${section.displayName}` : `Use ${section.fullKey(name)}`;
-  const advice = remedy ?? (client === undefined ? place : `Set it on the client in ${section.path}`);
+  const advice = client === undefined ? (remedy ?? place) : SET_ON_CLIENT;
   const isMisplaced = CONNECTION_KEYS.includes(key) && unread.path !== 'options';
   const problem = isMisplaced ? 'has no effect here' : 'is not a known setting';
   return configError(unread.fullKey(key), `${problem}, and ignoring it could ${risk}. ${advice}`).withCode(

@@ -12,6 +12,7 @@ import { parseHost, type RedisUri } from './redisUri';
 import { Section, normalizeKey } from './Section';
 
 export const CHECK_PEM = 'Check that the certificates and keys are complete and in PEM format';
+export const SET_ON_CLIENT = "The lock copies your client's settings, so set it on the client and remove it here";
 
 /** The two spellings of the setting that turns certificate verification on or off. */
 const VERIFICATION_KEYS: readonly string[] = ['reject_unauthorized', 'rejectUnauthorized'];
@@ -43,12 +44,15 @@ export function isTlsFlag(key: string): boolean {
   return FLAG_SPELLINGS.includes(normalizeKey(key));
 }
 
+/** Whether a key names the scheme of a connection, whose value may turn TLS on. */
+export const isSchemeKey = (key: string): boolean => /(?:^|\.)(?:protocol|scheme)$/i.test(key);
+
 /** Whether a setting, known or not, appears to request TLS. */
-function requestsTls(section: Section, key: string): boolean {
+export function requestsTls(section: Section, key: string): boolean {
   const value = section.text(key)?.toLowerCase() ?? '';
   // Skip the name of a credential, which the user chooses and which may be `tls`.
   const setting = key.replace(/^credentials\.[^.]*/, '');
-  if (/(?:^|\.)(?:protocol|scheme)$/i.test(setting)) return TLS_PROTOCOLS.includes(value);
+  if (isSchemeKey(setting)) return TLS_PROTOCOLS.includes(value);
   // A TLS section asks for TLS whatever it contains. In `tls: { rejectUnauthorized: false }`, only verification is off.
   const [, inner] = /(?:^|\.|sentinel_?)(?:tls|ssl)\.(.*)$/is.exec(setting) ?? [];
   if (inner !== undefined)
@@ -138,14 +142,17 @@ function readPemSources(section: Section, key: string): readonly string[] {
  * Rejects a setting that requests TLS but that no connection uses.
  *
  * @param unused the settings that would otherwise be ignored
- * @param connection the connection in which the message tells the user to put the setting
+ * @param connection the connection in which the message tells the user to put the setting, or null for a client
  * @param suffix text to append to the message
  */
-export function rejectUnusedTlsSettings(unused: Section, connection: Section, suffix = ''): void {
+export function rejectUnusedTlsSettings(unused: Section, connection: Section | null, suffix = ''): void {
   const key = unused.keys().find((candidate) => requestsTls(unused, candidate));
   if (key === undefined) return;
-  const replacement = /^(?:tls|ssl)\./.test(key) ? connection.fullKey(key) : `${connection.fullKey('tls')}: true`;
-  const problem = `is a TLS setting that no connection uses. Replace it with ${replacement}${suffix}`;
+  const replacement = /^(?:tls|ssl)\./.test(key) ? key : 'tls: true';
+  const problem =
+    connection === null
+      ? `is a TLS setting that has no effect here. ${SET_ON_CLIENT}`
+      : `is a TLS setting that no connection uses. Replace it with ${connection.fullKey(replacement)}${suffix}`;
   throw configError(unused.fullKey(key), problem).withCode(ErrorCode.BAD_CONNECTION);
 }
 

@@ -112,7 +112,10 @@ type Option = keyof (RedisOptions & ClusterOptions & RedisClientOptions & RedisC
 export const UNLISTED: Record<Exclude<Option, Listed>, never> = {};
 
 const client = new Redis({ host: 'a', lazyConnect: true });
-const dropIn = (settings: Settings): LockConfig => parseConfig(client, new DropInOptions(settings).forRedisLock(true));
+function dropIn(settings: Settings): LockConfig {
+  const options = new DropInOptions(settings);
+  return parseConfig({ ...options.connectionSettings, connections: [client] }, options.forRedisLock(true));
+}
 
 const PLACES: Readonly<Record<string, (settings: Settings) => LockConfig>> = {
   'in a connection': (settings) => parseConfig({ connections: [{ host: 'a', ...settings }] }),
@@ -241,7 +244,7 @@ describe('A setting outside the connections', () => {
   it('is tolerated if the connections use the same value, or if it asks for nothing', () => {
     const same = { host: 'A', port: 7000, db: 2, username: 'default' };
     expect(parseConfig('redis://a:7000/2', same).warnings).to.have.length(4);
-    expect(parseConfig(new Redis({ ...same, host: 'a', lazyConnect: true }), same).warnings).to.have.length(4);
+    expect(parseConfig(new Redis({ ...same, host: 'a', lazyConnect: true }), same).warnings).to.deep.equal([]);
     expect(parseConfig('redis://a', { db: 0, cluster: false, tls: false }).warnings).to.have.length(3);
     expect(parseConfig('redis://a', { tls: { enabled: false, rejectUnauthorized: false } }).warnings).to.have.length(2);
   });
@@ -250,6 +253,76 @@ describe('A setting outside the connections', () => {
     const others = { database: { host: 'b' }, cache: { url: 'redis://b', db: 2 } };
     expect(parseConfig({ connections: 'redis://a', ...others }).warnings).to.have.length(2);
   });
+});
+
+describe('A connection setting beside a client', () => {
+  const tls = { ca: [Buffer.from('one'), Buffer.from('two')], rejectUnauthorized: false };
+  const sentinels = [{ host: 's', port: 26379 }];
+  const clientWith = (options: object): Redis => new Redis({ host: 'a', lazyConnect: true, ...options });
+
+  const repeated: readonly (readonly [client: object, settings: Settings])[] = [
+    [{ tls }, { tls }],
+    [{ tls }, { tls: true }],
+    [{}, { tls: false }],
+    [{ tls }, { protocol: 'rediss' }],
+    [{ tls, db: 2 }, { redis: { tls, database: 2 } }],
+    [{}, { url: 'redis://A:6379' }],
+    [{ tls, db: 2, password: 'hunter2' }, { uri: 'rediss://:hunter2@a/2' }],
+    [{ keyPrefix: 'app:' }, { keyPrefix: 'app:' }],
+    [{ keyPrefix: 'app:' }, { prefix: 'app:' }],
+    [{ sentinels, name: 'm' }, { sentinels }],
+  ];
+  for (const [index, [options, settings]] of repeated.entries()) {
+    it(`is tolerated if the client uses its value: example ${index + 1}`, () => {
+      const own = clientWith(options);
+      expect(() => new Redlock([own], settings)).not.to.throw();
+      const { warnings, options: parsed } = parseConfig(own, settings);
+      expect([warnings, parsed.keyPrefix]).to.deep.equal([[], own.options.keyPrefix]);
+    });
+  }
+
+  it('is tolerated by the drop-in class if it is a section with functions, or the client itself', () => {
+    const options = { tls: { checkServerIdentity: () => undefined }, retryStrategy: () => 100 };
+    const own = clientWith(options);
+    for (const settings of [options, { redis: options }, { redisOptions: options }, { redis: own }] as object[])
+      expect(() => new Redlock([own], settings)).not.to.throw();
+  });
+
+  it('is applied if it is options.key_prefix, even if the client has the same prefix', () => {
+    expect(parseConfig(clientWith({ keyPrefix: 'a:' }), { key_prefix: 'a:' }).options.keyPrefix).to.equal('a:a:');
+  });
+
+  const differing: readonly (readonly [clients: readonly object[], settings: Settings, key: string])[] = [
+    [[{}], { tls: true }, 'tls'],
+    [[{}], { tls: { checkServerIdentity: () => undefined } }, 'tls.checkServerIdentity'],
+    [[{}], { protocol: 'rediss' }, 'protocol'],
+    [[{}], { scheme: 'rediss' }, 'scheme'],
+    [[{}], { redis: { tls: true } }, 'redis.tls'],
+    [[{}], { redis: { db: 2 } }, 'redis.db'],
+    [[{}], { path: '/run/redis.sock' }, 'path'],
+    [[{}], { connections: 'redis://b' }, 'connections'],
+    [[{}], { connection: { host: 'b' } }, 'connection'],
+    [[{ tls }], { tls: { rejectUnauthorized: true } }, 'tls.rejectUnauthorized'],
+    [[{ tls }, { host: 'b' }], { tls }, 'tls.ca.0'],
+    [[{ tls, sentinels, name: 'm' }], { tls: true }, 'tls'],
+    ...[
+      'redis://b',
+      'redis://a:7000',
+      'redis://a/2',
+      'rediss://a',
+      'redis://:hunter2@a',
+      'redis-cluster://a',
+      'a b',
+    ].map((url) => [[{}], { url }, 'url'] as const),
+  ];
+  for (const [index, [clients, settings, key]] of differing.entries()) {
+    it(`is rejected by the drop-in class, under the name that the program wrote: example ${index + 1}`, async () => {
+      const { message } = await configErrorOf(() => new Redlock(clients.map(clientWith), settings));
+      expect(message.split(' ')[0]).to.equal(key);
+      expect(message).to.include('client');
+      expect(message).not.to.match(/options\.|connections\.0|no connection uses|hunter2/);
+    });
+  }
 });
 
 describe('A username beside a URI that has only the password', () => {
