@@ -35,8 +35,8 @@ export const HELD_LOCK_FAULTS: readonly DeliberateFault[] = [
     masters: 3,
     steps: [
       { afterMs: 0, kind: 'share-lock', client: 0, to: 1, ttlMs: 4000 },
-      { afterMs: 600, kind: 'hang', master: 1, ms: 1000 },
-      { afterMs: 0, kind: 'hang', master: 2, ms: 1000 },
+      { afterMs: 600, kind: 'hang', master: 1, ms: 1500 },
+      { afterMs: 0, kind: 'hang', master: 2, ms: 1500 },
     ],
     inject: () => replace(leasesWithSharedToken, 'has', () => false),
   },
