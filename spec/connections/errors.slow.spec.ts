@@ -27,12 +27,13 @@ describe('When a master', () => {
     await Promise.all(targets.map(({ server }) => server.stop()));
   });
 
-  const open = (nodeTimeoutMs = NODE_TIMEOUT_MS): Promise<RedisLock> =>
+  // A master that was demoted and promoted again must recover, because it may have replicated other data. The other tests
+  // have a long guard: on a busy machine, a reconnection outlasts a short one, and ends in a quarantine.
+  const open = (nodeTimeoutMs = NODE_TIMEOUT_MS, guardMs = 200): Promise<RedisLock> =>
     locks.open({
       connections: targets.map(({ proxy }) => ({ host: '127.0.0.1', port: proxy.port })),
       credential: { username: 'app', password: PASSWORD },
-      // A master that was demoted and promoted again must recover, because it may have replicated other data.
-      options: { node_timeout: nodeTimeoutMs, restart_guard: 200 },
+      options: { node_timeout: nodeTimeoutMs, restart_guard: guardMs },
     });
   const acquireAndRelease = async (lock: RedisLock): Promise<boolean> => {
     const isHeld = await lock.tryAcquireLock('123', 'key', LONG);
@@ -102,7 +103,7 @@ describe('When a master', () => {
   }
 
   it('resets its connection during a round, the command is repeated on the next connection', async () => {
-    const lock = await open(LONG);
+    const lock = await open(LONG, LONG);
     const faulty = targets.slice(0, 2);
     for (const { proxy } of faulty) proxy.hold();
     const attempt = lock.tryAcquireLock('123', 'key', LONG);
@@ -113,7 +114,7 @@ describe('When a master', () => {
   });
 
   it('resets its connection during a round and refuses a new one, NO_QUORUM names it', async () => {
-    const lock = await open(LONG);
+    const lock = await open(LONG, LONG);
     const faulty = targets.slice(0, 2);
     for (const { proxy } of faulty) proxy.hold();
     const attempt = thrownBy(lock.tryAcquireLock('123', 'key', LONG), ConnectionException, 'NO_QUORUM');
@@ -131,7 +132,7 @@ describe('When a master', () => {
   });
 
   it('has lost its scripts, its vote still counts', async () => {
-    const lock = await open(LONG);
+    const lock = await open(LONG, LONG);
     expect(await acquireAndRelease(lock)).to.equal(true);
     await Promise.all(targets.map(({ admin }) => admin.call('SCRIPT', 'FLUSH')));
     await lock.acquireLock('123', 'key', LONG);

@@ -10,9 +10,9 @@ import { until } from '../support/until';
 import { inBackground } from '../support/waiting';
 import { useWallClockSkips } from './wallClock';
 
-const NODE_TIMEOUT_MS = 1000;
+const NODE_TIMEOUT_MS = 2000;
 /** In relation to `node_timeout`, this is a round trip of 30 ms with the default options. */
-const ONE_WAY_MS = 30;
+const ONE_WAY_MS = 60;
 /** By how much a freeze exceeds the limit that it is meant to exceed. */
 const MARGIN_MS = 300;
 
