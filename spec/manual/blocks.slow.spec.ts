@@ -17,7 +17,7 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
   ['(cd ../pip-services4-redlock-node && npm ci && npm pack)', 'check:package packs and installs the tarball'],
   [
     'export REDLOCK_CONNECTIONS=redis://127.0.0.1:6381,redis://127.0.0.1:6382,redis://127.0.0.1:6383',
-    'redlock.spec.ts runs the command',
+    'command/run.spec.ts runs the command',
   ],
   ['redlock run nightly-report -- ./report.sh --all', 'likewise'],
   ['redlock run nightly-report --skip --once-per 12h -- ./report.sh', 'command/recipes.slow.spec.ts runs it'],

@@ -3,7 +3,7 @@
 import { describeInMemory } from './inMemory';
 
 describeInMemory('pip-services/contract.spec.ts');
-describeInMemory('mutex/exclusion.spec.ts');
+describeInMemory('mutex/exclusion.slow.spec.ts');
 describeInMemory('semaphores/semaphore.spec.ts');
 describeInMemory('readers/readers.spec.ts');
 describeInMemory('semaphores/lockers.spec.ts');
