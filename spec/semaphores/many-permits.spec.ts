@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
+import { EXHAUSTED_INFIX } from '../../lib/protocol/constants';
 import { permitKey } from '../../lib/protocol/lockKinds';
 import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
@@ -8,6 +9,11 @@ import { releasedVersion } from '../upgrades/releasedVersions';
 const TTL_MS = LONG;
 const PERMITS = 60;
 const WAIT_FOR_PERMIT = { places: PERMITS, timeout: TTL_MS } as const;
+const ATTEMPTS = 20;
+const PROLONG_SCAN_RESULT = `
+local keys = redis.call('keys', '*${EXHAUSTED_INFIX}${PERMITS}')
+for _, key in ipairs(keys) do redis.call('pexpire', key, ${LONG}) end
+return #keys`;
 
 describe('A semaphore with many permits', function () {
   this.timeout(120_000);
@@ -29,15 +35,16 @@ describe('A semaphore with many permits', function () {
   it('is scanned once when it is full, and not once for each caller', async () => {
     const [lock, other] = [await open(), await open()];
     await fill(lock, PERMITS);
-    expect(await attempt(other)).to.equal(null);
+    // A master keeps the result of a scan for only 50 ms, so on a busy machine each attempt would rightly scan again.
+    await until(async () => {
+      expect(await attempt(other)).to.equal(null);
+      const counts = await Promise.all(masters.map((master) => master.command('EVAL', PROLONG_SCAN_RESULT, 0)));
+      return counts.every((count) => count === 1);
+    }, 'each master has the result of a scan');
     const before = await countPttlCalls();
-    let refused = 0;
-    const startMs = performance.now();
-    while (refused < 20) if ((await attempt(other)) === null) refused += 1;
-    const seconds = Math.ceil((performance.now() - startMs) / 1000) + 1;
+    for (let count = 0; count < ATTEMPTS; count += 1) expect(await attempt(other)).to.equal(null);
 
-    // Each master may scan again once per second.
-    expect(await countPttlCalls()).to.be.below(before + 3 * (seconds * PERMITS + 2 * refused));
+    expect(await countPttlCalls()).to.be.below(before + masters.length * 2 * ATTEMPTS);
   });
 
   it('grants each free permit, whether it was released or deleted', async () => {
