@@ -68,7 +68,8 @@ export class Client {
     for (const held of this.leases) held.isGivenUp = true;
     this.leases = [];
     this.closeCount += 1;
-    this.call({ name: 'close', maxMs: 4 * NODE_TIMEOUT_MS }, async () => {
+    // This is the limit that the API reference gives.
+    this.call({ name: 'close', maxMs: 5 * NODE_TIMEOUT_MS }, async () => {
       await this.lock.close(this.name);
       this.#abandonTokens();
     });

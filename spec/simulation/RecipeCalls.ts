@@ -55,6 +55,7 @@ export class RecipeCalls {
       } finally {
         endWait();
         onSettled(wasSkipped);
+        observer.onSettled();
       }
       observer.onResolved();
     });

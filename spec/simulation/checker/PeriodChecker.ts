@@ -8,10 +8,14 @@ import type { Violations } from './Violations';
  * Checks the periods of `oncePer`:
  *
  * - A job does not start again within the period of an earlier run. With `retry`, only a run that succeeded counts.
- * - With `retry`, a call returns null only if a run has succeeded, or if the call has waited for a whole period.
+ * - With `retry`, a call returns null only if a run has succeeded, or if the call has waited for a whole period. The exception
+ *   is the documented one: a fault interrupts another host's claim, and the call finds the run marker that was left behind.
+ *   That host must still be trying, and `SkipChecker` requires it to start the job or get an error.
  */
 export class PeriodChecker {
   readonly #runs: Run[] = [];
+  /** The calls that have neither started their job nor settled. */
+  readonly #claiming = new Set<{ readonly client: Client; readonly key: string }>();
 
   constructor(
     private readonly environment: Environment,
@@ -25,8 +29,12 @@ export class PeriodChecker {
     const calledMs = environment.nowMs;
     const { stalledMs } = client.process;
     let run: Run | null = null;
+    const call = { client, key };
+    this.#claiming.add(call);
     return {
+      onSettled: () => void this.#claiming.delete(call),
       onStarted: () => {
+        this.#claiming.delete(call);
         // The marker's TTL starts before the callback does, and the process may have been stalled in between.
         const leadMs = CLAIM_MS + client.process.stalledMs - stalledMs;
         const startedMs = environment.nowMs;
@@ -65,7 +73,8 @@ export class PeriodChecker {
     if (waitedMs >= guaranteedPartOf(periodMs) - CLAIM_MS) return;
     // A marker is written when its run has finished, and lasts for no longer than a period.
     const isDone = this.#runs.some((run) => run.key === key && (run.finishedMs ?? -Infinity) + periodMs >= calledMs);
-    if (isDone) return;
+    const isOtherClaiming = [...this.#claiming].some((call) => call.key === key && call.client.process.isAlive);
+    if (isDone || (isOtherClaiming && !this.conditions.isFaultFree)) return;
     const message = `${client.name} gave ${key} up after ${Math.round(waitedMs)} ms, although no run has succeeded`;
     this.violations.add('skipped job', message);
   }
@@ -75,6 +84,8 @@ export interface JobObserver {
   onStarted(): void;
   /** The callback has returned without an error. */
   onFinished(): void;
+  /** `oncePer` has returned or thrown. */
+  onSettled(): void;
   /** `oncePer` has returned the callback's result, or null. */
   onResolved(): void;
 }
