@@ -30,7 +30,7 @@ const DEFAULT_STALL_TIMEOUT_MS = 15_000;
  */
 const SINGLE_SERVER_TIMEOUT_MS = 5_000;
 
-/** Whether a setting, or a section such as `redisOptions`, may decide where locks are stored, the login, or TLS. */
+/** Whether a setting, or a section such as `redisOptions`, may decide where locks are stored, the credentials, or TLS. */
 function isConnectionSetting([name, value]: readonly [string, unknown]): boolean {
   // `name` is left out. It may differ for each instance, and the instances would then not share their connections.
   if (name in DEFAULT_SETTINGS || name === 'options' || name === 'name') return false;
@@ -45,7 +45,7 @@ const MAX_DEPTH = 5;
 
 /**
  * Flattens a setting. A client's options may contain functions and objects, such as `retryStrategy`, which a
- * configuration may not. They become text, except where they stand for a login or an address.
+ * configuration may not. They become text, except where they stand for credentials or an address.
  */
 function flatten([key, value]: readonly [string, unknown], depth = 0): (readonly [string, unknown])[] {
   const isSection = Array.isArray(value) || plainObjectKeys(value).length > 0;

@@ -9,7 +9,7 @@ export const SENTINEL_AUTH_KEYS: readonly string[] = ['sentinel_username', 'sent
 export const AUTH_KEYS: readonly string[] = ['username', 'user', 'password', 'pass', ...SENTINEL_AUTH_KEYS];
 export const CREDENTIAL_KEYS: readonly string[] = ['store_key', ...AUTH_KEYS];
 
-/** The keys of a login in normalized spelling, so that `sentinelPassword` of `ioredis` works. `auth_pass` is from `redis` 3. */
+/** The credential keys in normalized spelling, so that `sentinelPassword` of `ioredis` works. `auth_pass` is from `redis` 3. */
 const AUTH_SPELLINGS = new Map([
   ...AUTH_KEYS.map((key) => [normalizeKey(key), key] as const),
   ['authpass', 'password'],

@@ -1,5 +1,5 @@
 /**
- * Applies the login and the TLS settings that are written beside the connections or among the options, where users of
+ * Applies the credentials and the TLS settings that are written beside the connections or among the options, where users of
  * `ioredis` put them. Neither can move a lock to another place. `ignoredSettings.ts` rejects what cannot be applied.
  */
 import type { ConnectionConfig } from './ConnectionConfig';
@@ -9,7 +9,7 @@ import { readTlsSection, TLS_KEYS } from './tls';
 import { isKnown } from './warnings';
 
 /**
- * Makes such a login the `credential`, unless the configuration has one already.
+ * Makes such a user name and password the `credential`, unless the configuration has one already.
  *
  * @param places the sections outside the connections
  */

@@ -114,7 +114,7 @@ const FOREIGN_NAMES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Rejects a setting that affects mutual exclusion, the login or TLS if it was not parsed as a single value. YAML reads
+ * Rejects a setting that affects mutual exclusion, authentication or TLS if it was not parsed as a single value. YAML reads
  * `key_prefix: {billing}` as a section, and `{ db:2 }` as a key without a value. The default would silently apply in
  * both cases, and this process would not exclude those that have the intended value.
  *

@@ -16,7 +16,7 @@ export interface MasterLocation {
 export interface TopologyListener {
   /** A replica of the master at this address is about to be promoted, and will miss the master's later writes. */
   onPromotionStarting(oldMaster: HostAndPort): void;
-  /** A failover of the master at this address is under way. It is not known since when. */
+  /** A failover of the master at this address is in progress. The time at which it began is unknown. */
   onFailoverInProgress(oldMaster: HostAndPort): void;
   /** A query may now report another master. */
   onChange(): void;
