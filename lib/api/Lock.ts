@@ -68,7 +68,7 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
    *
    * @param config one URI, several separated by commas, a list of URIs or clients, or a configuration object. Omit it to
    *   call {@link configure} later
-   * @param options the `options` section, if `config` has none
+   * @param options the `options` section, if `config` has none. Giving both is an error
    * @throws `BAD_OPTION` or `BAD_CONNECTION` if a setting is invalid. The message names the setting
    */
   constructor(config: RedisLockConfigSource | null = null, options: (RedisLockOptions & RetrySettings) | null = null) {
@@ -138,7 +138,7 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
 
   /**
    * Connects to the masters, and resolves when a quorum of them is connected. The others join in the background. It does
-   * nothing if the lock is open, and first waits for `close` if the lock is closing.
+   * nothing if the lock is open, reopens a lock that was closed, and first waits for `close` if the lock is closing.
    *
    * A master that is recovering or quarantined counts as connected, although it cannot vote yet. So the lock may be open and
    * still unable to grant a lock; {@link isReady} tells whether it can.
@@ -146,8 +146,8 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
    * @param context an optional trace id or Pip.Services context
    * @throws `NO_QUORUM` if no quorum is connected within `options.connect_timeout`. The message gives each master's error.
    *   The lock stays closed, and `open` may be called again
-   * @throws `NO_CONNECTION`, `BAD_CONNECTION`, `DUPLICATE_MASTER` or `BAD_OPTION` if the configuration is invalid.
-   *   `BAD_CONNECTION` also if discovery, a credential store or a credential function does not answer in time
+   * @throws `NO_CONNECTION`, `BAD_CONNECTION`, `DUPLICATE_MASTER`, `NOT_A_MASTER` or `BAD_OPTION` if the configuration
+   *   cannot work. `BAD_CONNECTION` also if discovery, a credential store or a credential function does not answer in time
    * @throws `CLOSED` if `close` is called meanwhile
    */
   open(context?: ContextLike): Promise<void>;
@@ -181,16 +181,24 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
   }
 
   /**
-   * Ends every wait with `CLOSED`, releases all locks and closes the connections. It finishes in bounded time even if masters
-   * hang, and may be called more than once. Call it as `close()`, `close({ drain })` or `close(context, { drain })`.
+   * Ends every wait with `CLOSED`, releases all locks and closes the connections. It may be called more than once, and before
+   * `open`. Call it as `close()`, `close({ drain })` or `close(context, { drain })`.
+   *
+   * Apart from the drain, it takes at most five times `node_timeout` even if masters hang, or six if it has to replace a
+   * connection. Within the first 2 s after opening, it also waits for masters that are still connecting or recovering, so that
+   * even a very short process completes a recovery.
    *
    * Each lease's signal fires with `CLOSED` before the lock is released. A `withLock` callback is not interrupted: it goes on
    * without the lock, and `withLock` then throws `CLOSED`. If `options.release_on_close` is off, nothing is released, and
-   * each lease stays valid until its TTL expires.
+   * each lease stays valid until its TTL expires. Its signal then fires with `LOCK_LOST`.
+   *
+   * During a drain, new calls throw `NOT_OPENED`, except those that a holder needs to finish its work. The library recognizes
+   * such a call if it passes the holder's lease as `within`, or if an unbroken chain of `await`s leads from the holder's callback
+   * to it. Prefer `within`, because a timer, an event handler or a task queue breaks that chain.
    *
    * @param context an optional trace id or Pip.Services context, or the options
    * @param options `drain` is how long to wait first for the current holders to finish, in ms. Their leases are renewed
-   *   meanwhile, and their nested calls are served. Any other call throws `NOT_OPENED`
+   *   meanwhile
    * @throws `BAD_TIMEOUT` or `BAD_OPTION` if the options are invalid. The lock is closed first
    */
   async close(context: ContextLike | CloseOptions = null, options: CloseOptions | null = null): Promise<void> {
@@ -207,6 +215,9 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
    * Asks every master who holds a key, for how much longer, and who is waiting for it. It changes no lock, and opens the
    * connections if necessary. Call it as `inspect(key)` or `inspect(context, key)`.
    *
+   * The key may also be that of a semaphore, of one of its permits, or of a run marker. If a mutex or read-write lock and a
+   * semaphore with the same key are both held, the semaphore is ignored.
+   *
    * @throws `BAD_KEY` for an invalid key, and `NOT_OPENED` after `close`
    * @throws `NO_QUORUM` or a `ConfigException` if the connections cannot be opened
    */
@@ -216,11 +227,12 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
   }
 
   /**
-   * Lists the held keys with their holders, up to 1,000 of them. Each master scans all of its keys, so avoid calling this on
-   * a request path. It opens the connections if necessary.
+   * Lists the held keys with their holders, up to 1,000 of them, and logs a warning if more match. Each permit of a semaphore
+   * and each run marker appears under its own key, and the locks of other libraries are left out. Each master scans all of its
+   * keys, so avoid calling this on a request path. It opens the connections if necessary.
    *
    * Call it as `list()`, `list({ pattern })` or `list(context, pattern)`. The pattern is a Redis glob pattern without
-   * `options.key_prefix`, and by default matches all keys.
+   * `options.key_prefix`, and by default matches all keys. `list('orders/*')` is rejected, because a single string is a trace id.
    *
    * @throws `NO_QUORUM` if too few masters answer
    * @throws `BAD_KEY` for an invalid pattern, `NOT_OPENED` after `close`, and a `ConfigException` for an invalid configuration
@@ -238,6 +250,12 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
    * Releases a key, whoever holds it, so that the next waiter gets it at once. The previous holder may still be working, and
    * finds out only at its next renewal. Stop it first, or protect the data with fencing tokens. Call it as
    * `forceRelease(key)` or `forceRelease(context, key)`.
+   *
+   * It releases all readers of a read lock, and all permits of a semaphore unless a mutex with the same key is held. To release
+   * one permit, pass the key that {@link list} shows for it.
+   *
+   * The release is final on the masters that it reached. A running holder gets its lock back only if one of them restarts, and
+   * copies it from a master that was unreachable during the call.
    *
    * @returns the holders that lost the lock, or an empty list if the key was free
    * @throws `NO_QUORUM` if too few masters answer. The call may be repeated
@@ -267,7 +285,9 @@ export abstract class Lock implements IConfigurable, IReferenceable, IOpenable {
 
   /**
    * Whether a lock could be granted now: the lock is open and, as far as this process knows, a quorum of the masters can
-   * vote. It sends nothing to Redis. If the lock was never opened or closed, it starts opening it in the background.
+   * vote. A master that rejects writes does not count, once it has rejected a lock of this process. The call does not wait for
+   * Redis. If the lock was never opened or closed, it starts opening it in the background, so that a readiness probe can succeed
+   * before the first request arrives.
    */
   isReady(): boolean {
     this.#lifecycle.openForProbe();

@@ -41,7 +41,11 @@ interface LockTarget {
 /**
  * A mutex, a semaphore, or one side of a read-write lock. Create it with `mutex`, `semaphore` or `readWriteLock` of
  * `RedisLock`. It holds no lock itself, so any number of callers can share it. Its first call opens the `RedisLock` if
- * necessary, and the options that it was created with are the defaults of every call.
+ * necessary, and the options that it was created with are the defaults of every call. That first call can therefore also throw
+ * the errors of `open`.
+ *
+ * An option that is null or undefined counts as not given. `acquire(signal)` and `withLock(callback, signal)` are short for
+ * passing `{ signal }`. A signal that follows the options is ignored with a warning.
  *
  * ### Example ###
  *
@@ -111,7 +115,7 @@ export class Locker<Held extends Lease = Lease> {
    * to `timeout`, about 300 ms by default. The lock is renewed while the callback runs, unless `autoRenew` is false.
    *
    * @param work receives the lease, whose `signal` fires if the lock is lost. The callback is not interrupted
-   * @returns the callback's result
+   * @returns the callback's result. A failed release never replaces that result, or the callback's error
    * @throws the callback's error, or the reason of `options.signal` if that fires during the wait
    * @throws `LOCK_TIMEOUT` if another holder keeps the lock for the whole wait
    * @throws `NO_QUORUM` if too few masters are available
@@ -169,9 +173,10 @@ export class Locker<Held extends Lease = Lease> {
   }
 
   /**
-   * Makes one attempt to acquire the lock, without waiting. The caller must release the lease. It expires after its TTL,
-   * and is renewed only with `autoRenew`.
+   * Makes one attempt to acquire the lock, without waiting for its holder. The caller must release the lease. It expires after
+   * its TTL, and is renewed only with `autoRenew`. Until the `RedisLock` has connected once, the call can take `connect_timeout`.
    *
+   * @param options these may contain neither `timeout` nor `signal`. The defaults for those two are ignored
    * @returns the lease, or null if the lock is held or other callers are waiting for it
    * @throws `NO_QUORUM` if too few masters are available
    * @throws `LOCK_LOST` if the enclosing lease that this call would re-enter was lost

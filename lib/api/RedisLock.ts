@@ -34,13 +34,22 @@ import { acquire, tryAcquire } from './withLock';
  * A distributed lock over independent Redis masters, using the Redlock algorithm. A process holds a lock when a quorum of
  * the masters, by default a majority, has granted it, so locks survive the loss of a minority. One master is a quorum of one.
  *
- * Start with {@link createMutex}, {@link createSemaphore} or {@link readWriteLock}, which connect on first use. The methods that take a
- * context follow Pip.Services, and need `await lock.open()` first. {@link RedisLockConfig} describes the configuration.
+ * Start with {@link mutex}, {@link semaphore} or {@link readWriteLock}, which connect on first use. {@link RedisLockConfig}
+ * describes the configuration.
+ *
+ * The methods that acquire a lock with a context as their first argument follow Pip.Services. The context is a trace id, a
+ * Pip.Services context or null, and identifies the request in errors, logs and traces. These methods need `await lock.open()`
+ * first, and do not detect a `DEADLOCK`: a nested call without `within` waits until its timeout.
+ *
+ * Create one instance per process, because each opens its own connections. The library warns when 10 instances for the same
+ * masters are open, which usually means that one is created for each request or each reload of a module.
  *
  * ### References ###
  *
- * - `*:discovery:*:*:*`, `*:credential-store:*:*:*` (optional) resolve discovery and store keys
- * - `*:logger:*:*:1.0`, `*:counters:*:*:1.0`, `*:tracer:*:*:1.0` (optional) receive the events of the lock
+ * - `*:discovery:*:*:*` (optional) resolves a `discovery_key`. `resolveAll` is called on each, and every connection that they
+ *   return is a master
+ * - `*:credential-store:*:*:*` (optional) resolves a `store_key`. `lookup` is called on each in turn, until one returns a credential
+ * - `*:logger:*:*:1.0`, `*:counters:*:*:1.0`, `*:tracer:*:*:1.0` (optional) all receive the events of the lock
  */
 export class RedisLock extends Lock implements ILock {
   /**
@@ -48,7 +57,8 @@ export class RedisLock extends Lock implements ILock {
    *
    * @param keys one key, or several that are acquired together. Each is a string of 1 byte to 64 KiB
    * @param options the defaults for every call on this mutex
-   * @throws `BAD_KEY`, `BAD_TTL`, `BAD_TIMEOUT` or `BAD_OPTION` for invalid arguments
+   * @throws `BAD_KEY`, `BAD_TTL`, `BAD_TIMEOUT` or `BAD_OPTION` for invalid arguments. A reserved name is rejected only by the
+   *   calls that acquire the lock
    */
   mutex<F extends Fencing = undefined>(
     keys: LockKeys,
@@ -59,9 +69,10 @@ export class RedisLock extends Lock implements ILock {
 
   /**
    * Creates a lock that a limited number of callers hold at a time. Each call takes one permit, including a nested call.
-   * Nothing is sent to Redis until one of its methods is called.
+   * Nothing is sent to Redis until one of its methods is called. A semaphore and a mutex with the same key do not exclude each other.
    *
-   * @param places the number of permits, from 1 to 1,000. Every process must use the same number
+   * @param places the number of permits, from 1 to 1,000. Every process must use the same number. If one says 2 and another 4,
+   *   the first competes for two of the permits and the second for all four. A process that notices this logs a warning
    * @param options the defaults for every call on this semaphore
    * @throws `BAD_KEY`, `BAD_TTL`, `BAD_TIMEOUT` or `BAD_OPTION` for invalid arguments
    */
@@ -76,6 +87,7 @@ export class RedisLock extends Lock implements ILock {
   /**
    * Creates a lock that either one writer or up to 1,000 readers hold at a time. A waiting writer goes before readers that
    * arrive later, and a read lock cannot be upgraded. Nothing is sent to Redis until a method of `read` or `write` is called.
+   * `write` is the same lock as `mutex(key)`.
    *
    * @param options the defaults for every call on `read` and `write`
    * @throws `BAD_KEY`, `BAD_TTL`, `BAD_TIMEOUT` or `BAD_OPTION` for invalid arguments
@@ -170,7 +182,8 @@ export class RedisLock extends Lock implements ILock {
    * The lock is identified by its key, not by its caller. If your lock has expired and another caller of this instance now
    * holds the key, that caller's lock is released. Use a {@link Lease} to avoid this.
    *
-   * @throws `NO_QUORUM` if too few masters confirmed the release. The lock then expires with its TTL at the latest
+   * @throws `NO_QUORUM` if too few masters confirmed the release. You need not repeat the call, because the library keeps
+   *   trying, and the lock expires with its TTL at the latest
    * @throws `NOT_OPENED` before `open` or after `close`, and `BAD_KEY` for an invalid key
    */
   async releaseLock(context: ContextLike, key: string): Promise<void> {
@@ -356,7 +369,7 @@ export class RedisLock extends Lock implements ILock {
    * @throws `LOCK_LOST` if the lock has expired or another process has adopted it
    * @throws `NO_QUORUM` if too few masters are available. The same instance may try again
    * @throws `NOT_OPENED` after `close`, or with a context before `open`, and `CLOSED` if `close` interrupts the call
-   * @throws `BAD_KEY`, `BAD_TTL` or `BAD_OPTION` for invalid arguments
+   * @throws `BAD_KEY` if the data did not come from `handOver`, and `BAD_TTL` or `BAD_OPTION` for other invalid arguments
    */
   async adoptLease(
     ...args:

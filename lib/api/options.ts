@@ -3,7 +3,19 @@ import type { CancelSignal } from '../contract/CancelSignal';
 import type { ContextLike } from '../contract/Context';
 import type { Lease } from '../lease/Lease';
 
-/** One key, or several keys that are acquired and released together. */
+/**
+ * One key, or several keys that are acquired and released together. An invalid key causes `BAD_KEY`.
+ *
+ * A key is a string of 1 byte to 64 KiB. It must be valid Unicode, because two strings with lone surrogates could become the
+ * same Redis key. One call can lock up to 1,000 keys, with a total size of up to 1 MiB. A key that is listed twice is locked once.
+ *
+ * Some names are reserved, so encode keys that come from user input, for example with `encodeURIComponent`:
+ *
+ * - A key must not start with `redlock:rights:`. Together with its `key_prefix`, it must not equal `redlock:guard` or start with
+ *   `redlock:waiting:`. These are the library's own keys, which cannot be released by force either.
+ * - A key must not contain `redlock:place:` or end with `redlock:once`, in both cases after a space. Such keys name semaphore
+ *   permits and run markers, which you can only pass to `inspect` and `forceRelease`.
+ */
 export type LockKeys = string | readonly string[];
 
 /** Options for `adoptLease`. A null value counts as absent. */
@@ -61,7 +73,7 @@ export interface LeaseOptions extends TryLeaseOptions {
    * restarts whenever the lock changes hands.
    */
   readonly timeout?: number | null | undefined;
-  /** Cancels the wait, which then throws the signal's reason. It does not release a lock that is already held. */
+  /** Cancels the wait, which then throws the signal's reason. It has no effect once the call has returned the lock. */
   readonly signal?: CancelSignal | null | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** The texts that `redlock --help` and `redlock SUBCOMMAND --help` print. docs/command.md is the full reference. */
+/** The texts that `redlock --help` and `redlock SUBCOMMAND --help` print. They are the reference for the options. */
 
 export const SUBCOMMANDS = ['run', 'status', 'inspect', 'list', 'release'] as const;
 
@@ -59,10 +59,11 @@ SIGTERM, and then SIGKILL before the lock expires.
 Options:
   --ttl TIME          How long the lock lasts without renewal, and so how long
                       others wait if this host crashes. The default is 30s.
-  --timeout TIME      How long to wait for the lock. By default there is no
-                      limit, or no wait with --skip.
+  --timeout TIME      How long to wait for the lock. The default is the maximum
+                      of about 24 days, or no wait with --skip.
   --skip              If the lock is busy or the job has already run, exit
-                      with 0 and print nothing.
+                      with 0 and print nothing. Without --verbose, warnings are
+                      held back until the job starts or redlock fails.
   --once-per TIME     Run the job on one host at most once per period. Combine
                       it with --skip, or the other hosts wait for later periods.
   --retry             With --once-per, let another host run the job if it
@@ -80,7 +81,8 @@ Options:
 ${CONNECTION_OPTIONS}
 
 TIME is a whole number with a unit: 500ms, 30s, 5m, 12h or 7d. A number
-without a unit means milliseconds.
+without a unit means milliseconds. If an option is given twice, the last value
+is used and a warning is printed.
 
 Examples:
   redlock run deploy --timeout 10m -- ./deploy.sh
@@ -105,7 +107,8 @@ Options:
   --all               Exit with 0 only if every master is ready. Use this
                       before each step of a rolling restart of the masters.
   --watch             Print the status every second until interrupted. With
-                      --json, print one JSON object per line.
+                      --json, print one JSON object per line. Its field "error"
+                      says why the connection could not be opened, or is null.
 ${OUTPUT_OPTIONS}
 
 Example:

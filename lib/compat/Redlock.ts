@@ -39,10 +39,20 @@ const heldLocks = new WeakMap<RedlockLock, HeldResources>();
  *
  * The class copies the settings of your clients and opens its own connections on first use. All instances that were
  * created from the same clients and options share those connections, which close when all of the clients have closed.
+ * They also share the first `logger` that was given.
+ *
+ * With a single client, a call waits up to 15 s for a server that stalls, for example during a fork or a slow command. That wait
+ * uses no retries, so it also applies with `retryCount: 0`. For a single standalone server, `node_timeout` defaults to 5 s, after
+ * which the library reconnects while the call goes on waiting. A `node_timeout` of your own replaces both times, and a shorter
+ * `outage_timeout` also ends the wait.
  *
  * Hosts that use this class and hosts that still use `redlock` exclude each other, so you can migrate one host at a
  * time. On a Redis Cluster, the class does this by also locking the resource's own key through your client, unless the
  * resources are in several slots or the ACL denies the key.
+ *
+ * With one client for each of several independent clusters, each cluster has one vote, because the lock is stored only in the
+ * first of its three voting slots. The class also holds the resource's own key on a majority of the clusters, and a key that
+ * contains data counts as locked there. Give every host the same startup nodes for each cluster, because they identify it.
  *
  * The `error` event reports each failed vote, including the `ResourceLockedError` of ordinary contention. You do not
  * need to listen to it.
@@ -66,7 +76,10 @@ export class Redlock extends (EventEmitter as new () => RedlockEvents) {
    *
    * @param clients one `ioredis`, `iovalkey` or `redis` client for each independent master, or for each Redis Cluster
    * @param settings defaults for every call. Unless you set them, a call retries 10 times, 200 ms (± 100 ms) apart.
-   *   `settings.options` takes the options of `RedisLock`, such as `node_timeout`, `restart_guard` and `logger`
+   *   `settings.options` takes the options of `RedisLock`, such as `node_timeout`, `restart_guard` and `logger`. Of those,
+   *   `retries`, `retry_timeout`, `retry_jitter` and `drift_factor` apply only if the setting with the same meaning is left out.
+   *   `ttl` has no effect, and `release_on_close` is off by default. A connection setting such as `db` is applied or rejected, as
+   *   in a `RedisLockConfig`
    * @param scripts not supported; leave it out
    * @throws Error if `clients` is empty, or if custom scripts are passed
    * @throws ConfigException BAD_CONNECTION if a client does not expose its server's address (a pool, for example), or if
@@ -306,7 +319,8 @@ function withError(signal: CancelSignal): RedlockAbortSignal {
 export class RedlockLock {
   /**
    * `Redlock.acquire` creates locks. Call the constructor yourself only to extend or release a lock that another process
-   * acquired, with the `resources`, `value` and `expiration` of that lock.
+   * acquired, with the `resources`, `value` and `expiration` of that lock. Each process can then extend it, and a release by one
+   * ends it for all.
    */
   constructor(
     /** The instance that extends and releases this lock. */
@@ -315,7 +329,7 @@ export class RedlockLock {
     readonly resources: string[],
     /** The lock token that is stored in Redis. Anyone who knows it can extend or release the lock, so do not log it. */
     readonly value: string,
-    /** The votes in each attempt of the call that returned this lock. */
+    /** The votes in each attempt of the call that returned this lock, up to the last `retryCount` + 1. */
     readonly attempts: readonly Promise<ExecutionStats>[],
     /** The time until which the lock is certain to be held, comparable to `Date.now()`. 0 once released or extended. */
     public expiration: number,

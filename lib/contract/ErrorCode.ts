@@ -35,7 +35,11 @@ export const ErrorCode = {
    * The calling code already holds the lock and would wait for itself. Pass `{ within: lease }` to re-enter the lock.
    */
   DEADLOCK: 'DEADLOCK',
-  /** Too few masters were reachable and ready to vote. The message says what is wrong with each of them. */
+  /**
+   * Too few masters were reachable and ready to vote. The message says what is wrong with each of them. An unreachable master may
+   * have stored the lock without being able to reply. The library deletes that lock when the master returns, but if the process
+   * exits before then, the key can stay locked until its TTL ends.
+   */
   NO_QUORUM: 'NO_QUORUM',
   /**
    * The lock expired or was taken away while it was held, so another process may hold it now. Stop the protected work.
@@ -67,7 +71,10 @@ export interface LockError<Code extends ErrorCode = ErrorCode> extends Error {
   readonly status: number;
   /** The trace id from the context of the call, if it had one. */
   readonly trace_id?: string | null | undefined;
-  /** Facts about the failure, such as `key`, `attempts` and `masters`. Read them with `details.get(name)`. */
+  /**
+   * Facts about the failure, such as `key`, `attempts` and `masters`. Read them with `details.get(name)`. Each is a string, and
+   * `masters` separates its entries with semicolons.
+   */
   readonly details?: StringValueMap | null | undefined;
   /**
    * The value that the `withLock` callback returned, if it finished but the call then threw `LOCK_LOST` or `CLOSED`.

@@ -89,7 +89,8 @@ export interface ReleaseOutcome {
    * - `released`: a quorum of the masters no longer holds the lock.
    * - `expired`: the lease had ended before the release, or its TTL passed before the masters replied.
    * - `lost`: no quorum held the lock any more. Another holder's lock, if there is one, was not touched.
-   * - `unconfirmed`: too few masters confirmed the release. The lock expires with its TTL at the latest.
+   * - `unconfirmed`: too few masters confirmed the release. The library keeps trying in the background, and the lock expires
+   *   with its TTL at the latest.
    * - `kept`: a quorum of the masters keeps the lock for the time given in `keepFor`.
    * - `handed-over`: the lock belongs to another lease, either after `handOver()` or because this lease is nested.
    */

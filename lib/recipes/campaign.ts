@@ -34,7 +34,8 @@ export interface Leadership<Held extends Lease = Lease> {
 /**
  * Runs for leader until the campaign is stopped. Each time this process acquires the mutex, it calls `lead`, and remains the
  * leader until the signal of {@link Leadership} fires, even if `lead` returns earlier. It then waits for `lead` to finish,
- * releases the mutex and runs again. Outages of the masters are waited out.
+ * releases the mutex and runs again. Outages of the masters are waited out. If the key holds data that is not a lock, nobody
+ * leads until that data is gone, and each process logs a warning.
  *
  * ### Example ###
  *
@@ -48,6 +49,7 @@ export interface Leadership<Held extends Lease = Lease> {
  * @param signal stops the campaign. So do the `signal` of the mutex and `close`. Use `close({ drain })` to let `lead`
  *   finish before another process can lead
  * @returns when the campaign was stopped and this process no longer leads
+ * @throws `LOCK_LOST` if the call is nested in a lease on the same key, and that lease has been lost
  * @throws the error of `lead`, after the mutex is released, unless it only reports that the signal fired or the lock closed
  * @throws `NOT_OPENED` if it is called after `close`, and a `ConfigException` if an argument or the configuration is invalid
  */

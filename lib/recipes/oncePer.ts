@@ -27,7 +27,14 @@ export interface JobOptions {
  * when the job ends. A run marker, the key `KEY redlock:once`, keeps the other hosts from running it again.
  *
  * By default the job runs at most once: it counts as run even if it throws or its host dies, and the other hosts return
- * null at once. They also return null if anything else holds the lock, so give the job a key of its own.
+ * null at once. They also return null if anything else holds the lock, so give the job a key of its own. After an outage or a split
+ * vote, a host looks again up to a second later before it returns null.
+ *
+ * The call uses the lock's options, except `timeout`. With a read lock, no host waits to take over, even with `retry`. With a
+ * semaphore, the job runs once per permit in each period.
+ *
+ * The run marker is itself a lock. An ACL user that is restricted to individual keys needs access to its key too, and a period
+ * below 1.2 s can cause the warning `ttl-too-short` with the default `node_timeout`.
  *
  * ### Example ###
  *

@@ -20,7 +20,8 @@ export interface SingleFlightOptions {
   readonly maxHold?: number | null | undefined;
   /**
    * How long a call waits for the computation of another caller, in ms, or `Infinity`. Default: 60 s. If it is set, a call also
-   * waits that long for a quorum, unless `outage_timeout` is shorter. With neither, a call fails quickly during an outage.
+   * waits that long for a quorum, unless `outage_timeout` is shorter. It does not limit the caller's own `get` or `compute`. Keep
+   * it longer than the TTL, so that callers outlast a dead host.
    */
   readonly timeout?: number | null | undefined;
   /** Cancels a call. A computation that has started goes on, because other callers may be waiting for it. */
@@ -55,11 +56,22 @@ export type SingleFlight = <T>(key: string, flight: Flight<T>) => Promise<T>;
 
 /**
  * Creates a function that fills a cache without a stampede: one caller computes a missing value, and the callers on all
- * hosts return as soon as it is stored. Create it once and share it. It locks the key `KEY/flight`.
+ * hosts return as soon as it is stored. Create it once and share it. It locks the key `KEY/flight`, so two caches on the same masters
+ * need different keys. Like a `withLock` callback, `compute` can take further locks and flights while `close({ drain })` waits for it.
  *
- * If `compute` throws, the callers in its process get the error, and a waiting host takes over at once. If the computing
- * host dies, a waiting host takes over when the TTL expires. Like a `withLock` callback, `compute` can take further locks and
- * flights while `close({ drain })` waits for it.
+ * | If | Then |
+ * | --- | --- |
+ * | The value is cached | The call returns it without contacting the masters. |
+ * | `compute` throws | The callers that share this function get the error. A waiting host takes over at once. |
+ * | The computing host dies | A waiting host takes over when the TTL expires. |
+ * | `compute` never finishes | Its lock keeps being renewed, and its own caller keeps waiting. The other callers throw `LOCK_TIMEOUT` at their timeouts. Set `maxHold`, so that one of them takes over instead. |
+ * | You call `close` | Callers that are waiting for another host throw `CLOSED`. If this process is computing, the signal of `compute` aborts, and its callers keep waiting for the result until they time out, or until `maxHold` is reached and they throw `CLOSED`. |
+ * | The lock is lost, or `maxHold` is reached | The signal of `compute` aborts. One waiting caller reads the cache again, and takes over if the value is still missing. If the first `compute` still returns a value, its callers get that value. In an outage nobody can take over, so the callers keep waiting for that value until the outage ends, `maxHold` is reached, or they time out. |
+ * | `compute` stores nothing | Its callers get its result, and the waiting hosts compute one after another, each for its own callers. |
+ * | `compute` waits for its own key, directly or through other flights | The inner call throws `DEADLOCK`. A cycle that spans several processes cannot be detected, and ends with `LOCK_TIMEOUT`. |
+ * | A call times out, or its `signal` aborts | That call throws `LOCK_TIMEOUT` or the signal's reason. The computation and the other callers go on. |
+ * | Too few masters are available | Nothing is computed without the lock. If you have set `timeout` or `outage_timeout`, a call that finds no value waits for a quorum until the first of them ends. Otherwise it makes one attempt and throws `NO_QUORUM`, because the default timeout is meant for slow computations. |
+ * | The masters fail while a host is waiting for another | It goes on until its timeout or `outage_timeout`. It then reads the cache once more, and throws `NO_QUORUM` or `LOCK_TIMEOUT` if the value is still missing. |
  *
  * ### Example ###
  *
