@@ -1,4 +1,14 @@
 # Publishes the package when a tag such as v1.2.0 is pushed. CONTRIBUTING.md describes the steps of a release.
+#
+# npm lets you name a trusted publisher only for a package that exists, so a maintainer publishes the first version by hand, and
+# then deletes these steps:
+#
+# 1. In README.md, replace "not on npm yet" and the commands after it with `npm install pip-services4-redlock-node`. Remove
+#    "(unreleased)" from CHANGELOG.md, commit, and run .ci/run.
+# 2. Run `npm login` and `npm publish`, with two-factor authentication. This version has no provenance.
+# 3. In the package's settings on npm, add this repository, release.yml and the environment `npm` as the trusted publisher, and
+#    select `npm publish` under "Allowed actions". Under "Publishing access", disallow tokens.
+# 4. Run `git tag -a v1.0.0 -m 1.0.0` and `git push --follow-tags`. Cancel the workflow that starts, because that version is published.
 name: Release
 
 on:

@@ -25,7 +25,8 @@ metadata:
 spec:
   serviceName: locks
   replicas: 3
-  # By default, Kubernetes does not replace a pod while one with a lower number is down.
+  # By default, Kubernetes does not replace a pod while one with a lower number is down. To change this field of an existing
+  # StatefulSet, delete it with --cascade=orphan, and apply the new one.
   podManagementPolicy: Parallel
   # A rollout stops at a pod that fails soon after it became ready.
   minReadySeconds: 10

@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import { parse } from 'yaml';
 import { PATIENT_MS, until } from '../support/until';
 import { addressesOf, useLocks, useMasters } from '../support/locks';
-import { blocksOf, PAGES } from '../manual/pages';
+import { blocksOf, pageAt, PAGES } from '../manual/pages';
 import { REDLOCK, urisOf, useCommand, type Ended } from './command';
 import { useWork } from './work';
 
@@ -15,6 +15,8 @@ function blockWith(text: string): string {
     blocks.find((block) => block.language === text || block.text.includes(text))?.text ?? expect.fail(`no ${text}`)
   );
 }
+
+const example = (name: string): string => pageAt(`examples/schedulers/${name}`).text;
 
 /** Returns the value of a setting in a systemd unit. */
 const valueIn = (unit: string, name: string): string => new RegExp(`^${name}=(.+)$`, 'm').exec(unit)?.[1] ?? '';
@@ -51,9 +53,11 @@ describe('The documented uses of the redlock command', function () {
   });
 
   const [, schedule = ''] = /^\S+ \* \* \* \* (.*)$/m.exec(blockWith('crontab')) ?? [];
-  const cronJob = parse(blockWith('kind: CronJob')) as CronJob;
+  const cronJob = parse(example('cronjob.yml')) as CronJob;
   const { command = [] } = cronJob.spec.jobTemplate.spec.template.spec.containers[0] ?? {};
-  const service = valueIn(blockWith('Type=oneshot'), 'ExecStart').replace('/usr/local/bin/', '').replace('/opt/', './');
+  const service = valueIn(example('nightly-report.service'), 'ExecStart')
+    .replace('/usr/local/bin/', '')
+    .replace('/opt/', './');
   for (const [name, line] of [
     ['a crontab', schedule],
     ['a script', blockWith('redlock run nightly-report --skip')],
@@ -77,12 +81,12 @@ describe('The documented uses of the redlock command', function () {
   }
 
   it('have well-formed units and schedules', () => {
-    for (const text of [blockWith('[Timer]'), blockWith('Type=oneshot'), blockWith('redlock run billing')]) {
+    for (const text of ['nightly-report.timer', 'nightly-report.service', 'billing.service'].map(example)) {
       expect(text.trim().split('\n')).to.satisfy((lines: readonly string[]) =>
-        lines.every((line) => /^(?:\[[A-Z]\w+\]|[A-Z]\w+=\S.*|)$/.test(line)),
+        lines.every((line) => /^(?:\[[A-Z]\w+\]|[A-Z]\w+=\S.*|#.*|)$/.test(line)),
       );
     }
-    expect(valueIn(blockWith('[Timer]'), 'OnCalendar')).to.match(/^\*-\*-\* \d\d:\d\d:\d\d$/);
+    expect(valueIn(example('nightly-report.timer'), 'OnCalendar')).to.match(/^\*-\*-\* \d\d:\d\d:\d\d$/);
     expect(cronJob.spec.schedule).to.match(/^\d+ \d+ \* \* \*$/);
     expect(command.every((word) => typeof word === 'string')).to.equal(true);
   });
@@ -96,7 +100,7 @@ describe('The documented uses of the redlock command', function () {
   });
 
   it('stop a systemd service with a single SIGTERM, after which another host takes over', async () => {
-    const line = valueIn(blockWith('redlock run billing'), 'ExecStart').replace('/usr/local/bin/', '');
+    const line = valueIn(example('billing.service'), 'ExecStart').replace('/usr/local/bin/', '');
     const billing = line.replace(/\/opt\S*/, './work');
     const first = run(`exec ${billing}`);
     await work.begun();

@@ -9,30 +9,16 @@ import { RedisCluster } from '../support/cluster/RedisCluster';
 import type { Master } from '../support/Master';
 import { SentinelServer } from '../support/SentinelServer';
 import { startMasters } from '../support/masters';
+import { completed } from './fragments';
 import { Programs } from './programs';
 import { blocksOf, EXAMPLES, USER_PAGES, type Block } from './pages';
 
 /** The blocks that this file does not run, keyed by their first line, with the reason or the spec that covers them. */
 const NOT_RUN: ReadonlyMap<string, string> = new Map([
   ['(cd ../pip-services4-redlock-node && npm ci && npm pack)', 'check:package packs and installs the tarball'],
-  [
-    'export REDLOCK_CONNECTIONS=redis://127.0.0.1:6381,redis://127.0.0.1:6382,redis://127.0.0.1:6383',
-    'command/run.spec.ts runs the command',
-  ],
-  ['redlock run nightly-report -- ./report.sh --all', 'likewise'],
   ['redlock run nightly-report --skip --once-per 12h -- ./report.sh', 'command/recipes.slow.spec.ts runs it'],
   ['redlock run deploy --timeout 10m -- ./deploy.sh', 'likewise'],
   ['REDLOCK_CONNECTIONS=redis://127.0.0.1:6381,redis://127.0.0.1:6382,redis://127.0.0.1:6383', 'likewise'],
-  ['[Timer]', 'likewise'],
-  ['[Unit]', 'likewise'],
-  ['[Service]', 'likewise'],
-  ['apiVersion: batch/v1', 'likewise'],
-  [
-    'kubectl create secret generic locks-users --from-file=users.acl --from-literal=probe-password=PROBE_PASSWORD',
-    'needs Kubernetes, and the page says what was checked',
-  ],
-  ['redlock inspect orders/17', 'command/inspection.slow.spec.ts runs it'],
-  ['redlock status --watch', 'likewise'],
   ['npm ci && npm run demo', 'the demo has specs of its own'],
   ['npm ci && npm test', '.ci/run runs it'],
   [
@@ -45,28 +31,18 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
   ],
   ['const discovery = new MemoryDiscovery();', 'needs packages of Pip.Services that this one does not depend on'],
   ['container.run(process.argv);', 'likewise'],
-  ['// handler.mjs', 'recipes.spec.ts runs it'],
-  ['// lib/lock.js', 'likewise'],
-  ['// app/api/rebuild/route.js', 'likewise'],
-  ['// elasticache.mjs', 'services.spec.ts runs it'],
-  ['// opentelemetry.mjs', 'likewise'],
-  ["import { instrumentLocks } from 'pip-services4-redlock-node/opentelemetry';", 'part of opentelemetry.mjs'],
-  ['POST /orders/17', 'services.spec.ts compares it with the real trace'],
-  ['$ redlock status', 'on-call.spec.ts compares it with the real output'],
+  ['POST /orders/17', 'services.slow.spec.ts compares it with the real trace'],
+  ['$ redlock status', 'on-call.slow.spec.ts compares it with the real output'],
   ['$ redlock inspect orders/17', 'likewise'],
-  ['sequenceDiagram', 'a diagram'],
 ]);
 
 /** Quotations are left out, because the files that they come from are run, and quotations.spec.ts compares the two. */
 const printed = USER_PAGES.flatMap(blocksOf).filter(({ quotedFrom }) => quotedFrom === undefined);
-const blocks = [...printed, ...EXAMPLES];
+const blocks = [...printed.map(completed), ...EXAMPLES];
 const firstLineOf = ({ text }: Block): string => text.split('\n')[0] ?? '';
 const isIn = (language: string) => (block: Block) => block.language === language;
 
-/** Whether a block is a complete program. An example that would need type annotations is marked `js`, and is run but not compiled. */
-const isProgram = (block: Block): boolean =>
-  block.language === 'ts' ||
-  (block.language === 'js' && block.text.includes('new RedisLock(') && !NOT_RUN.has(firstLineOf(block)));
+const isProgram = isIn('ts');
 
 /** The output that a block documents: the comments after its `console.log(...);` calls. */
 function documentedOutput({ text }: Block): readonly string[] {
@@ -199,6 +175,17 @@ describe('The helpers that check the documentation', () => {
     ]);
     expect(blocksOf({ file: 'a.md', text: '<!-- quoted from b.ts -->\n```ts\n```\n' })[0]?.quotedFrom).to.equal('b.ts');
     expect(() => blocksOf({ file: 'a.md', text: '```ts\n' })).to.throw('no end');
+  });
+
+  it('complete a fragment with what it uses, and keep its line numbers', () => {
+    const complete = (text: string): string => completed({ file: 'a.md', language: 'ts', line: 1, text }).text;
+    const program = "import { RedisLock } from 'pip-services4-redlock-node';";
+
+    expect(complete('await oncePer(lock);')).to.match(
+      /^import { RedisLock, oncePer } .* const lock = .* await oncePer/,
+    );
+    expect(complete("const lock = new RedisLock('a');").match(/const lock/g)).to.have.lengthOf(1);
+    expect(complete(program)).to.equal(program);
   });
 
   it('find the documented output of a block', () => {

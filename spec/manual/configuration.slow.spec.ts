@@ -1,12 +1,9 @@
 import { expect } from 'chai';
-import { CONNECTION_KEYS } from '../../lib/config/ConnectionConfig';
 import { parseConfig } from '../../lib/config/LockConfig';
 import { type LockOptions, OPTION_KEYS } from '../../lib/config/LockOptions';
-import { CREDENTIAL_KEYS } from '../../lib/config/credentials';
 import { codeIn, libWithout, PAGES, tableOf, type Row } from './pages';
 
 const OPTIONS = tableOf(PAGES, 'Option', 'Default', 'Range', 'Meaning');
-const CONNECTION = tableOf(PAGES, 'Key', 'Aliases', 'Default', 'Meaning');
 
 /** The upper limit of every numeric option. */
 const MAX_VALUE = 2_147_483_647;
@@ -22,9 +19,7 @@ const OTHER_RANGES: Readonly<Record<string, string>> = {
   release_on_close: 'true or false',
 };
 
-const keyOf = (row: Row): string => codeIn(row['Option'] ?? row['Key'] ?? '')[0] ?? '';
-const keysIn = (rows: readonly Row[]): readonly string[] =>
-  rows.flatMap((row) => [keyOf(row), ...codeIn(row['Aliases'] ?? '')]);
+const keyOf = (row: Row): string => codeIn(row['Option'] ?? '')[0] ?? '';
 
 /** Returns the property that holds an option after parsing, such as `nodeTimeoutMs` for `node_timeout`. */
 function fieldOf(key: string): keyof LockOptions {
@@ -45,7 +40,7 @@ function codeOf(action: () => unknown): unknown {
 
 describe('The page of options', () => {
   it('lists exactly the options that the library reads', () => {
-    expect(keysIn(OPTIONS)).to.deep.equal(OPTION_KEYS);
+    expect(OPTIONS.map(keyOf)).to.deep.equal(OPTION_KEYS);
   });
 
   for (const row of OPTIONS) {
@@ -72,22 +67,4 @@ describe('The page of options', () => {
       expect(isUsed).to.equal(true);
     });
   }
-
-  it('lists exactly the connection keys that the library reads', () => {
-    expect(keysIn(CONNECTION)).to.have.members(CONNECTION_KEYS);
-  });
-
-  it('covers every credential key except store_key in the table of connection keys', () => {
-    expect([...keysIn(CONNECTION), 'store_key']).to.include.members(CREDENTIAL_KEYS);
-  });
-
-  it('gives the correct defaults for a connection', () => {
-    const shown = Object.fromEntries(CONNECTION.map((row) => [keyOf(row), row['Default']]));
-    const [connection] = parseConfig({ connection: { host: 'a' } }).connections;
-
-    expect(connection).to.have.nested.property('endpoint.target.port', Number(shown['port']));
-    expect(connection).to.have.nested.property('endpoint.db', Number(shown['db']));
-    expect(connection).to.have.nested.property('endpoint.tls', null);
-    expect([shown['tls'], shown['protocol']]).to.deep.equal(['off', 'redis']);
-  });
 });

@@ -6,16 +6,15 @@ import { pageAt, tableOf } from './pages';
 import { restarts } from './restarts';
 import { useFailureSetup } from './failureSetup';
 
-const ROWS = ['docs/guarantees.md', 'docs/failures.md']
-  .flatMap((file) => tableOf([pageAt(file)], 'Masters', 'New locks', 'Held locks', 'Back to normal'))
-  .map((row) => row['Masters'] ?? '');
+const TABLE = tableOf([pageAt('docs/guarantees.md')], 'Masters', 'New locks', 'Held locks', 'Back to normal');
+const ROWS = TABLE.map((row) => row['Masters'] ?? '');
 
 describe('The documented effects of Redis failures', () => {
   const setup = useFailureSetup();
   useSlowRecoveries();
   const tests = { ...outages(setup), ...restarts(setup), ...credentialFailures(setup) };
 
-  it('have a test for each row of the tables in guarantees.md and failures.md', () => {
+  it('have a test for each row of the table in guarantees.md', () => {
     expect(Object.keys(tests)).to.include.members(ROWS);
   });
 

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { expect } from 'chai';
-import { CHANGELOG, CONTRIBUTING, PAGES, proseOf, README, ROOT, type Page } from './pages';
+import { BENCHMARK, CHANGELOG, CONTRIBUTING, PAGES, proseOf, README, ROOT, type Page } from './pages';
 
 const REPOSITORY = 'https://github.com/pip-services4/pip-services4-redlock-node';
 
@@ -10,7 +10,7 @@ const SOURCES: readonly string[] = ['https://etcd.io/docs/v3.5/learning/api_guar
 
 const LONG_PAGE_WORDS = 1_000;
 
-const ALL: readonly Page[] = [...PAGES, CHANGELOG, CONTRIBUTING];
+const ALL: readonly Page[] = [...PAGES, CHANGELOG, CONTRIBUTING, BENCHMARK];
 
 /** The matches of the first group of a pattern, outside of code blocks. */
 function foundOn(page: Page, pattern: RegExp): readonly string[] {

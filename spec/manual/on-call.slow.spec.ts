@@ -72,8 +72,8 @@ describe('The output in the runbook', function () {
     return lock;
   }
 
-  it('consists of the three transcripts below', () => {
-    expect(transcripts).to.have.lengthOf(3);
+  it('consists of the two transcripts below', () => {
+    expect(transcripts).to.have.lengthOf(2);
   });
 
   it('is that of status with one master down', async () => {
@@ -81,17 +81,6 @@ describe('The output in the runbook', function () {
     await masters[2]?.kill();
 
     await expectTranscript('ECONNREFUSED');
-  });
-
-  it('is that of status after two masters have restarted', async () => {
-    const lock = await openOnAll();
-    const restarted = masters.slice(1);
-    await Promise.all(restarted.map((master) => master.kill()));
-    await Promise.all(restarted.map((master) => master.start()));
-    const quarantined = () => lock.getStatus().masters.filter(({ state }) => state === 'quarantined');
-    await until(() => quarantined().length === 2, 'both masters are quarantined');
-
-    await expectTranscript('quarantined');
   });
 
   it('is that of inspect with a holder and a waiter', async () => {

@@ -17,6 +17,9 @@ export const README = pageAt('README.md');
 
 export const CHANGELOG = pageAt('CHANGELOG.md');
 
+/** The method of the benchmark. */
+export const BENCHMARK = pageAt('bench/README.md');
+
 /** The page for developers of the library. */
 export const CONTRIBUTING = pageAt('CONTRIBUTING.md');
 
@@ -28,10 +31,8 @@ export const PAGES: readonly Page[] = [
     .map((name) => pageAt(`docs/${name.split(sep).join('/')}`)),
 ];
 
-/** The pages of the guide and the reference. Specs run their code. */
-export const USER_PAGES: readonly Page[] = PAGES.filter(
-  ({ file }) => !file.startsWith('docs/internals/') && file !== 'docs/upgrading.md',
-);
+/** The pages for users. Specs run their code. */
+export const USER_PAGES: readonly Page[] = PAGES.filter(({ file }) => !file.startsWith('docs/internals/'));
 
 /** A fenced block of code. */
 export interface Block {
@@ -74,17 +75,6 @@ export function blocksOf({ file, text }: Page): readonly Block[] {
   }
   if (open !== null) throw new Error(`the block at ${file}:${open.line} has no end`);
   return blocks;
-}
-
-/**
- * The code of the block that starts with the comment `// name`.
- *
- * @throws Error if the manual has no such block
- */
-export function listingOf(name: string): string {
-  const block = USER_PAGES.flatMap(blocksOf).find(({ text }) => text.startsWith(`// ${name}\n`));
-  if (block === undefined) throw new Error(`the manual has no listing of ${name}`);
-  return block.text;
 }
 
 /** The lines of a page outside of code blocks. */

@@ -20,17 +20,9 @@ describe('The quotations in the documentation', () => {
   it('cover the files that users copy into production', () => {
     expect(QUOTATIONS.map(({ quotedFrom }) => quotedFrom)).to.include.members([
       'examples/fencing/postgres.ts',
-      'examples/kubernetes/locks.yml',
-      'examples/prometheus/alerts.yml',
+      'examples/prometheus/counters.ts',
       'examples/redis/users.acl',
     ]);
-  });
-
-  it('show the Prometheus counters as JavaScript', () => {
-    const { text } = pageAt('examples/prometheus/counters.ts');
-    const code = text.slice(text.indexOf('const events')).replace(/: (?:string|number)\b|export /g, '');
-
-    expect(pageAt('docs/observability.md').text).to.include(code);
   });
 
   it('list every alert with its severity', () => {

@@ -8,7 +8,7 @@ import { expect } from 'chai';
 import { buildSync } from 'esbuild';
 import { setForeignLock } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
-import { listingOf, ROOT } from './pages';
+import { pageAt, ROOT } from './pages';
 
 /**
  * Stands in for the platform. For each message, it calls a function of the bundle and replies with the result. With
@@ -40,14 +40,14 @@ describe('The recipe', () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  /** Bundles `entry` with the modules that it imports, and starts a process for it. */
-  function start(entry: string, modules: Readonly<Record<string, string>>): void {
-    const files = { 'entry.mjs': entry, 'host.cjs': HOST, ...modules };
+  /** Bundles `entry`, and starts a process for it. */
+  function start(entry: string): void {
+    const files = { 'entry.mjs': entry, 'host.cjs': HOST };
     for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
     buildSync({
       entryPoints: [join(folder, 'entry.mjs')],
       outfile: join(folder, 'bundle.cjs'),
-      alias: { 'pip-services4-redlock-node': join(ROOT, 'lib', 'index.ts'), '@/lib/lock': join(folder, 'lock.mjs') },
+      alias: { 'pip-services4-redlock-node': join(ROOT, 'lib', 'index.ts') },
       bundle: true,
       platform: 'node',
       target: 'node20',
@@ -66,7 +66,7 @@ describe('The recipe', () => {
     String(await server.command('CLIENT', 'LIST')).match(/cmd=(?!client\b)/g)?.length ?? 0;
 
   describe('for a serverless function', () => {
-    beforeEach(() => start(listingOf('handler.mjs'), { 'orders.mjs': 'export const charge = async () => "charged";' }));
+    beforeEach(() => start(pageAt('examples/platforms/lambda.mjs').text));
 
     it('shares one connection between invocations, and holds no lock after one', async () => {
       for (const orderId of [1, 2, 1]) {
@@ -96,10 +96,10 @@ describe('The recipe', () => {
 
   describe('for Next.js', () => {
     const RELOADS = 12;
-    const route = (): string => listingOf('app/api/rebuild/route.js');
+    const route = pageAt('examples/platforms/nextjs.mjs').text;
 
     it('keeps one connection across hot reloads, and still recognizes a busy lock', async () => {
-      start(route(), { 'lock.mjs': listingOf('lib/lock.js') });
+      start(route);
       for (let count = 0; count < RELOADS; count += 1)
         expect(await request({ reload: true })).to.deep.equal({ status: 200, warnings: [] });
       expect(await lockConnections()).to.equal(1);
@@ -108,7 +108,7 @@ describe('The recipe', () => {
     });
 
     it('gets one warning about its connections if globalThis is left out', async () => {
-      start(route(), { 'lock.mjs': listingOf('lib/lock.js').replace('??=', '=') });
+      start(route.replace('??=', '='));
       for (let count = 1; count <= RELOADS; count += 1) {
         const { warnings } = await request({ reload: true });
         expect(warnings.filter((text) => text.includes('globalThis'))).to.have.lengthOf(count < 10 ? 0 : 1);

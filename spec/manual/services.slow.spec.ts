@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { GENEROUS_TIMEOUTS, useMasters } from '../support/locks';
-import { blocksOf, listingOf, pageAt, type Block } from './pages';
+import { blocksOf, pageAt, type Block } from './pages';
 import { Programs } from './programs';
 
 /** Stands in for the AWS SDK. Its signature names everything that the real one would cover. */
@@ -37,8 +37,8 @@ describe('The documented setup', function () {
       await master.command('ACL', 'SETUSER', 'app', 'on', `>${tokenOf(groups[index])}`, '~*', '+@all');
     }
     const ports = JSON.stringify(masters.map(({ port }) => port));
-    const local = listingOf('elasticache.mjs')
-      .replace(/^import .* from '@(?:aws|smithy).*$/gm, '')
+    const local = pageAt('examples/platforms/elasticache.mjs')
+      .text.replace(/^import .* from '@(?:aws|smithy).*$/gm, '')
       .replace(/`rediss:.*?`/, `'redis://127.0.0.1:' + ${ports}[groups.indexOf(group)]`)
       .replace('new RedisLock({', `$& options: ${JSON.stringify({ ...GENEROUS_TIMEOUTS, quorum: 3 })},`);
     expect(local).not.to.include('amazonaws');
@@ -54,7 +54,7 @@ describe('The documented setup', function () {
   it('for OpenTelemetry exports the documented trace, and the metrics', async () => {
     // The console exporters print with console.dir.
     const asJson = 'console.dir = (value) => console.log(JSON.stringify(value));';
-    const service = listingOf('opentelemetry.mjs').replace('6379', String(masters[0]?.port));
+    const service = pageAt('examples/platforms/opentelemetry.mjs').text.replace('6379', String(masters[0]?.port));
     const exported = (await run('opentelemetry', `${asJson}\n${service}`)).map((line) => JSON.parse(line) as Exported);
 
     const spans = exported.filter(({ id }) => id !== undefined);

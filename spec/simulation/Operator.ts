@@ -7,7 +7,7 @@ import { GUARD_MS } from './schedule/Schedule';
 import type { SimulatedSystem } from './SimulatedSystem';
 
 /**
- * Follows the procedures of docs/operations.md and docs/deployments.md to the letter, including their waits and their
+ * Follows the procedures of docs/operations.md to the letter, including their waits and their
  * runs of `redlock status`. Each step returns when its procedure is over. Nothing here counts as a fault that could excuse
  * a repeated job or a lower fencing token.
  *

@@ -1,0 +1,30 @@
+/**
+ * A serverless function, with the signature of AWS Lambda. The `RedisLock` is created outside the handler and never closed, so
+ * later invocations in the same process reuse its connection.
+ *
+ * - Await `withLock` before you return. The platform freezes the process between invocations, and a frozen process can neither
+ *   renew nor release a lock.
+ * - Make the work idempotent. If the lock is lost while the callback runs, `withLock` throws `LOCK_LOST` although the charge may
+ *   have succeeded, and the platform may then retry the invocation. The callback's result is in `error.result`.
+ * - Keep the TTL short. If the platform kills the function, other invocations wait until the lock expires.
+ * - Use an `async` handler. With a callback, Lambda by default waits for an empty event loop, which the open connection prevents.
+ * - Each concurrent instance of the function has its own connections, so `maxclients` must allow for your peak concurrency.
+ */
+import { isLockError, RedisLock } from 'pip-services4-redlock-node';
+
+const lock = new RedisLock(process.env.REDIS_URL);
+
+/** Stands in for your work. */
+const charge = async (orderId) => `charged ${orderId}`;
+
+export async function handler({ orderId }, context) {
+  const maxHold = context.getRemainingTimeInMillis();
+  const mutex = lock.mutex(`orders/${orderId}`, { ttl: 10_000, timeout: 2_000, maxHold });
+  try {
+    return { statusCode: 200, body: await mutex.withLock(() => charge(orderId)) };
+  } catch (error) {
+    if (isLockError(error, 'LOCK_TIMEOUT')) return { statusCode: 409 };
+    if (isLockError(error, 'NO_QUORUM')) return { statusCode: 503 };
+    throw error;
+  }
+}

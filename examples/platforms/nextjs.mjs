@@ -1,0 +1,28 @@
+/**
+ * A route handler of Next.js, such as app/api/rebuild/route.js.
+ *
+ * - The library needs TCP sockets, so it does not work in the Edge runtime.
+ * - Test errors with `isLockError`, not `instanceof`. After a reload, the instance may come from an earlier copy of the library.
+ * - Restart the development server after you change the lock's configuration.
+ * - The build prints a harmless "Critical dependency" warning, which comes from `pip-services4-commons-node`.
+ */
+import { isLockError, RedisLock } from 'pip-services4-redlock-node';
+
+/**
+ * In development, Next.js evaluates your modules again after each edit, so a plain `new RedisLock()` would leave another set of
+ * connections open every time. `globalThis` survives a reload. Because this is a function, `next build` does not need `REDIS_URL`.
+ * With several routes, move it to a module that they share.
+ */
+const getLock = () => (globalThis.appLock ??= new RedisLock(process.env.REDIS_URL));
+
+export const runtime = 'nodejs';
+
+export async function POST() {
+  try {
+    const mutex = getLock().mutex('rebuild', { timeout: 0 });
+    return Response.json(await mutex.withLock(async () => ({ rebuilt: true })));
+  } catch (error) {
+    if (isLockError(error, 'LOCK_TIMEOUT')) return new Response(null, { status: 409 });
+    throw error;
+  }
+}

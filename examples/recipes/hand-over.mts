@@ -1,0 +1,19 @@
+/**
+ * Moves a lock to another process, for example from a web server to a worker, without freeing it in between.
+ *
+ * Nobody renews the lock while it is in transit, so the receiver must adopt it before the TTL runs out. Treat the message as a
+ * secret, because anyone who has it can release the lock.
+ */
+import { RedisLock } from 'pip-services4-redlock-node';
+
+const sender = new RedisLock('redis://127.0.0.1:6379');
+const lease = await sender.mutex('orders/17').acquire();
+const message = JSON.stringify(lease.handOver());
+await sender.close();
+
+const receiver = new RedisLock('redis://127.0.0.1:6379'); // normally in another process
+const adopted = await receiver.adoptLease(JSON.parse(message), { autoRenew: true });
+console.log(adopted.isValid()); // true
+
+await adopted.release();
+await receiver.close();

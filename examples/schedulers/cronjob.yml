@@ -1,0 +1,21 @@
+# Runs a nightly job in one of several Kubernetes clusters. Deploy it to each of them, with REDLOCK_CONNECTIONS in a Secret named
+# `redlock`. A pod that starts after the job has succeeded elsewhere exits with 0.
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: nightly-report
+spec:
+  schedule: '0 3 * * *'
+  jobTemplate:
+    spec:
+      template:
+        spec:
+          restartPolicy: Never
+          containers:
+            - name: report
+              image: my-app
+              command:
+                [node_modules/.bin/redlock, run, nightly-report, --skip, --once-per, 12h, --retry, --, ./report.sh]
+              envFrom:
+                - secretRef:
+                    name: redlock
