@@ -17,7 +17,7 @@ import type { Membership } from './membership';
 
 const SUPERSEDED =
   'has been replaced: other processes reach a newer server at this address. Reconnecting to find that server. ' +
-  'If the address now leads back here, this server rejoins once it has been unused for options.restart_guard';
+  'If the address now leads back here, this server rejoins once it has been unused for a little longer than options.restart_guard';
 
 /** A guard record whose state was written since the server's last restart or promotion. */
 export type CurrentRecord = GuardRecord & { readonly state: GuardState };

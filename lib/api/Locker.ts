@@ -177,7 +177,8 @@ export class Locker<Held extends Lease = Lease> {
    * its TTL, and is renewed only with `autoRenew`. Until the `RedisLock` has connected once, the call can take `connect_timeout`.
    *
    * @param options these may contain neither `timeout` nor `signal`. The defaults for those two are ignored
-   * @returns the lease, or null if the lock is held or other callers are waiting for it
+   * @returns the lease, or null if the lock is held or reserved for a waiter. For a mutex, also null if other callers of the
+   *   same `RedisLock` are waiting for it
    * @throws `NO_QUORUM` if too few masters are available
    * @throws `LOCK_LOST` if the enclosing lease that this call would re-enter was lost
    * @throws `CLOSED` if `close` interrupts the attempt, and `NOT_OPENED` after `close`

@@ -74,7 +74,8 @@ export class RedisLock extends Lock implements ILock {
    * @param places the number of permits, from 1 to 1,000. Every process must use the same number. If one says 2 and another 4,
    *   the first competes for two of the permits and the second for all four. A process that notices this logs a warning
    * @param options the defaults for every call on this semaphore
-   * @throws `BAD_KEY`, `BAD_TTL`, `BAD_TIMEOUT` or `BAD_OPTION` for invalid arguments
+   * @throws `BAD_KEY`, `BAD_TTL`, `BAD_TIMEOUT` or `BAD_OPTION` for invalid arguments. A reserved name is rejected only by the
+   *   calls that acquire a permit
    */
   semaphore<F extends Fencing = undefined>(
     key: string,
@@ -90,7 +91,8 @@ export class RedisLock extends Lock implements ILock {
    * `write` is the same lock as `mutex(key)`.
    *
    * @param options the defaults for every call on `read` and `write`
-   * @throws `BAD_KEY`, `BAD_TTL`, `BAD_TIMEOUT` or `BAD_OPTION` for invalid arguments
+   * @throws `BAD_KEY`, `BAD_TTL`, `BAD_TIMEOUT` or `BAD_OPTION` for invalid arguments. A reserved name is rejected only by the
+   *   calls that acquire the lock
    */
   readWriteLock<F extends Fencing = undefined>(
     key: string,
@@ -108,7 +110,7 @@ export class RedisLock extends Lock implements ILock {
    *
    * @param key a string of 1 byte to 64 KiB
    * @param ttl how long the lock lasts, in ms from 10 to 2147483647
-   * @returns false if the lock is held, even by this instance, or if other callers are waiting for it
+   * @returns false if the lock is held, even by this instance, is reserved for a waiter, or has waiters in this instance
    * @throws `NO_QUORUM` if too few masters are available
    * @throws `NOT_OPENED` before `open` or after `close`, and `CLOSED` if `close` interrupts the call
    * @throws `BAD_KEY` or `BAD_TTL` for invalid arguments
@@ -198,7 +200,8 @@ export class RedisLock extends Lock implements ILock {
    *
    * @param keys one key, or several in any order, of which all or none are acquired. Each is a string of 1 byte to 64 KiB
    * @param ttl how long the lock lasts without a renewal, in ms from 10 to 2147483647
-   * @returns the lease, or null if one of the keys is held or other callers are waiting for it
+   * @returns the lease, or null if one of the keys is held or reserved for a waiter, or if the call would overtake
+   *   waiters of this instance
    * @throws `NO_QUORUM` if too few masters are available, and `LOCK_LOST` if the lease in `within` has lost a key
    * @throws `NOT_OPENED` before `open` or after `close`, and `CLOSED` if `close` interrupts the call
    * @throws `BAD_KEY`, `BAD_TTL` or `BAD_OPTION` for invalid arguments
@@ -214,7 +217,8 @@ export class RedisLock extends Lock implements ILock {
    *
    * @param keys one key, or several in any order, of which all or none are acquired. Each is a string of 1 byte to 64 KiB
    * @param ttl how long the lock lasts without a renewal, in ms from 10 to 2147483647
-   * @returns the lease, or null if one of the keys is held or other callers are waiting for it
+   * @returns the lease, or null if one of the keys is held or reserved for a waiter, or if the call would overtake
+   *   waiters of this instance
    * @throws `NO_QUORUM` if too few masters are available, and `LOCK_LOST` if the lease in `within` has lost a key
    * @throws `NOT_OPENED` before `open` or after `close`, and `CLOSED` if `close` interrupts the call
    * @throws `BAD_KEY`, `BAD_TTL` or `BAD_OPTION` for invalid arguments

@@ -91,9 +91,11 @@ Examples:
 Exit codes:
   The exit code of COMMAND, or one of these:
 ${USAGE_EXIT_CODE}
-  69  Too few masters are available to grant the lock.
+  69  Too few masters are available to grant the lock, or KEY holds data that
+      is not a lock.
   74  The lock was lost while COMMAND was running.
-  75  The lock was still busy at the timeout (0 with --skip).
+  75  The lock was still busy at the timeout, or the job has already run
+      (0 with --skip).
   126 COMMAND could not be executed.
   127 COMMAND was not found.
   128+N  Signal N terminated COMMAND or interrupted the wait.

@@ -23,7 +23,7 @@ export const ErrorCode = {
   NOT_OPENED: 'NOT_OPENED',
   /** `close` was called while the call was in progress or the lease was held. */
   CLOSED: 'CLOSED',
-  /** The key is not a string of 1 byte to 64 KiB, uses a reserved name, or holds data that is not a lock. */
+  /** The key is not a string of 1 byte to 64 KiB, or uses a reserved name. Or `forceRelease` found data that is not a lock. */
   BAD_KEY: 'BAD_KEY',
   /** The TTL is not a whole number of milliseconds from 10 to 2147483647. */
   BAD_TTL: 'BAD_TTL',
@@ -33,6 +33,8 @@ export const ErrorCode = {
   LOCK_TIMEOUT: 'LOCK_TIMEOUT',
   /**
    * The calling code already holds the lock and would wait for itself. Pass `{ within: lease }` to re-enter the lock.
+   * The message names the line that awaits the enclosing `withLock`. If a function returns that promise without awaiting it, the
+   * line is in the function's caller.
    */
   DEADLOCK: 'DEADLOCK',
   /**

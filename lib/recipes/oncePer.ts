@@ -39,7 +39,7 @@ export interface JobOptions {
  * ### Example ###
  *
  * ```ts
- * await oncePer(lock.mutex('nightly-report'), 60_000, () => report());
+ * await oncePer(lock.mutex('nightly-report'), 12 * 3_600_000, () => report());
  * ```
  *
  * @param ms the period in ms, which counts from the start of the job. Choose about half the interval of the job's timer, so

@@ -81,6 +81,16 @@ export function restarts({ master, on, isIn, isOnAll }: FailureSetup): FailureTe
       await until(() => holder.getStatus().held === 0, 'the previous holder has noticed the loss');
       expect(await (await on(3, options)).tryAcquireLock(null, 'held', LONG)).to.equal(false);
     },
+    '1 of 1 restarted with its data': async () => {
+      const holder = await on(1);
+      const lease = await holder.acquireLease(null, 'held', LONG);
+      await master(0).command('SAVE');
+      await master(0).restart();
+      const other = await on(1);
+      expect(await other.tryAcquireLock(null, 'free', LONG)).to.equal(true);
+      expect(await other.tryAcquireLock(null, 'held', LONG)).to.equal(false);
+      await until(() => lease.extend(LONG).then(Boolean, () => false), 'the holder has extended its lock');
+    },
     '1 of 1 restarted empty': async () => {
       const [holder, other] = [await on(1), await on(1)];
       await holder.acquireLock(null, 'held', LONG);
