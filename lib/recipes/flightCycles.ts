@@ -14,9 +14,8 @@ import { ErrorCode } from '../contract/ErrorCode';
 import { quoteKey } from '../contract/printable';
 import type { Lease } from '../lease/Lease';
 import type { LockNamespace } from '../lease/LeasePolicy';
-import { type CriticalSection, sectionsHolding } from '../reentrancy/criticalSections';
+import { type CriticalSection, findAwaitingSections, writersOf } from '../reentrancy/criticalSections';
 import { sharesLockNamespace } from '../reentrancy/holderChain';
-import { findAwaiters } from '../time/stackTrace';
 
 /** A call that waits for the computation under a lock key. */
 export interface FlightWait {
@@ -27,23 +26,16 @@ export interface FlightWait {
 /** The running computations of all `singleFlight` functions, because two of them may use the same keys. */
 const waitsOfComputation = new Map<CriticalSection, Set<FlightWait>>();
 
-/** The keys of that map, or null after a change. The thousands of waits of a stampede share this one copy. */
-let computations: readonly CriticalSection[] | null = null;
-
 /**
  * Lists the running callback of this lease as a computation.
  *
  * @returns a function that removes it from the list
  */
 export function registerComputation(lease: Lease): () => void {
-  const section = sectionsHolding(lease.keys).find((candidate) => candidate.lease === lease);
+  const section = lease.keys.flatMap((key) => [...writersOf(key)]).find((candidate) => candidate.lease === lease);
   if (section === undefined) return () => {};
   waitsOfComputation.set(section, new Set());
-  computations = null;
-  return () => {
-    waitsOfComputation.delete(section);
-    computations = null;
-  };
+  return () => void waitsOfComputation.delete(section);
 }
 
 /**
@@ -53,8 +45,8 @@ export function registerComputation(lease: Lease): () => void {
  * @throws DEADLOCK if the wait could end only after one of those computations has
  */
 export async function registerWait(context: ContextLike, wait: FlightWait): Promise<() => void> {
-  computations ??= [...waitsOfComputation.keys()];
-  const callers = (await findAwaiters(computations)).map(({ candidate }) => candidate);
+  const awaiting = await findAwaitingSections(waitsOfComputation.size === 0 ? [] : null);
+  const callers = awaiting.map(({ candidate }) => candidate).filter((section) => waitsOfComputation.has(section));
   const cycle = callers.length === 0 ? null : findCycle(wait, callers, new Set());
   if (cycle !== null) throw cycleError(context, cycle);
   const records = callers.flatMap((caller) => waitsOfComputation.get(caller) ?? []);
@@ -68,7 +60,7 @@ function findCycle(
   callers: readonly CriticalSection[],
   visited: Set<CriticalSection>,
 ): readonly string[] | null {
-  const holder = sectionsHolding([wait.lockKey]).find((section) => blocks(section, wait));
+  const holder = [...writersOf(wait.lockKey)].find((section) => blocks(section, wait));
   if (holder === undefined || visited.has(holder)) return null;
   if (callers.includes(holder)) return [wait.lockKey];
   visited.add(holder);

@@ -1,22 +1,40 @@
-/** An in-process mutex that serves its users in order of arrival. It is a chain of promises, one for each user. */
-export class FifoMutex {
-  #tail: Promise<unknown> | null = null;
+/** Somebody who waits for a mutex. */
+export interface MutexUser {
+  readonly wake: () => void;
+}
 
-  /** Resolves when everyone who has joined so far has left. Null if the mutex is free. */
-  get tail(): Promise<unknown> | null {
-    return this.#tail;
+/** An in-process mutex that serves its users in order of arrival. A user that leaves is forgotten at once. */
+export class FifoMutex<User extends MutexUser> {
+  /** The owner, followed by the users that wait for their turn. */
+  readonly #users = new Set<User>();
+  readonly #watchers = new Set<MutexUser>();
+
+  /** Null if the mutex is free. */
+  get owner(): User | null {
+    return this.#users.values().next().value ?? null;
   }
 
-  /**
-   * Joins the queue. The user owns the mutex once the {@link tail} that it read just before has resolved.
-   *
-   * @param hasLeft resolves when this user and all earlier ones have left. If a user that gave up waiting resolved it sooner,
-   *   the next user would run beside an earlier one
-   */
-  join(hasLeft: Promise<unknown>): void {
-    this.#tail = hasLeft;
-    void hasLeft.then(() => {
-      if (this.#tail === hasLeft) this.#tail = null;
-    });
+  /** Joins the queue. Unless the user becomes the owner at once, it is woken when it does. */
+  join(user: User): void {
+    this.#users.add(user);
+  }
+
+  /** Wakes the watcher when the mutex next becomes free, without giving it a position in the queue. */
+  watch(watcher: MutexUser): void {
+    this.#watchers.add(watcher);
+  }
+
+  /** Gives up the mutex, a position in its queue, or the wait for it to become free. */
+  leave(user: User): void {
+    const wasOwner = this.owner === user;
+    this.#users.delete(user);
+    this.#watchers.delete(user);
+    if (!wasOwner) return;
+    const next = this.owner;
+    if (next !== null) return next.wake();
+    for (const watcher of this.#watchers) {
+      this.#watchers.delete(watcher);
+      watcher.wake();
+    }
   }
 }

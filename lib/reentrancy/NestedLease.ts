@@ -22,6 +22,11 @@ import { onLeaseEnd, abortOnRead, notifyLeaseEnd } from '../lease/leaseSignal';
 export class NestedLease implements Lease {
   readonly #context: ContextLike;
   readonly #parents: readonly Lease[];
+  /**
+   * The leases with locks of their own that the parents lead to. A parent that ends also ends this lease at once, so only the
+   * roots need to be asked for the time. Asking through the parents would cost more with each level of nesting.
+   */
+  readonly #roots: readonly Lease[];
   readonly #controller = new AbortController();
   /** Remove the listeners on the parents, which may outlive this lease by a long time. */
   readonly #unsubscribers: readonly (() => void)[];
@@ -35,10 +40,11 @@ export class NestedLease implements Lease {
   ) {
     this.#context = context;
     this.#parents = parents;
+    this.#roots = [...new Set(parents.flatMap((parent) => (#roots in parent ? parent.#roots : [parent])))];
     this.#unsubscribers = parents.map((parent) => onLeaseEnd(parent, () => this.#lose()));
     abortOnRead(
       this.signal,
-      () => this.#outcome === null && this.#remainingOfParents() === 0,
+      () => this.#outcome === null && this.#remainingOfRoots() === 0,
       () => this.#lose(),
     );
     // An ordinary lease starts its expiry timer only when its signal is first used. This signal depends on the parents
@@ -62,7 +68,7 @@ export class NestedLease implements Lease {
   }
 
   remaining(): number {
-    return this.#outcome !== null || this.signal.aborted ? 0 : this.#remainingOfParents();
+    return this.#outcome !== null || this.signal.aborted ? 0 : this.#remainingOfRoots();
   }
 
   isValid(): boolean {
@@ -70,11 +76,11 @@ export class NestedLease implements Lease {
   }
 
   heldMs(): number {
-    return Math.max(...this.#parents.map((parent) => parent.heldMs()));
+    return Math.max(...this.#roots.map((root) => root.heldMs()));
   }
 
   remainingMaxHoldMs(): number {
-    return Math.min(...this.#parents.map((parent) => parent.remainingMaxHoldMs()));
+    return Math.min(...this.#roots.map((root) => root.remainingMaxHoldMs()));
   }
 
   extend(ttl: number): Promise<void> & Promise<this> {
@@ -86,13 +92,13 @@ export class NestedLease implements Lease {
     return extend() as Promise<void> & Promise<this>;
   }
 
-  /** @param chooseTtl is called when each parent's extension starts, and returns the TTL to extend it to */
+  /** @param chooseTtl is called when each root's extension starts, and returns the TTL to extend it to */
   async renew(chooseTtl: () => number): Promise<void> {
     this.#requireHeld();
-    // An enclosing holder relies on the time that its lease has, so a parent is only ever made longer. Zero means no
+    // An enclosing holder relies on the time that its lease has, so a root is only ever made longer. Zero means no
     // change.
-    const ttlIfLonger = (parent: Lease) => (): number => (chooseTtl() > parent.remaining() ? chooseTtl() : 0);
-    await Promise.all(this.#parents.map((parent) => parent.renew(ttlIfLonger(parent))));
+    const ttlIfLonger = (root: Lease) => (): number => (chooseTtl() > root.remaining() ? chooseTtl() : 0);
+    await Promise.all(this.#roots.map((root) => root.renew(ttlIfLonger(root))));
   }
 
   async release(options?: ReleaseOptions | null): Promise<ReleaseOutcome> {
@@ -114,11 +120,11 @@ export class NestedLease implements Lease {
   }
 
   watchExpiry(): void {
-    for (const parent of this.#parents) parent.watchExpiry();
+    for (const root of this.#roots) root.watchExpiry();
   }
 
   async verify(): Promise<void> {
-    await Promise.all(this.#parents.map((parent) => parent.verify()));
+    await Promise.all(this.#roots.map((root) => root.verify()));
   }
 
   toJSON(): LeaseStatus {
@@ -129,8 +135,8 @@ export class NestedLease implements Lease {
     await this.release();
   }
 
-  #remainingOfParents(): number {
-    return Math.min(...this.#parents.map((parent) => parent.remaining()));
+  #remainingOfRoots(): number {
+    return Math.min(...this.#roots.map((root) => root.remaining()));
   }
 
   #requireHeld(): void {

@@ -27,9 +27,12 @@ export function currentHolderChain(): HolderChain | null {
 }
 
 /** Runs the `withLock` callback of a mutex, in a context that names its lease. */
-export function runInAsyncContext<T>(lease: Lease, callback: () => T | Promise<T>): T | Promise<T> {
+export function runInAsyncContext<T, Held extends Lease>(
+  lease: Held,
+  callback: (lease: Held) => T | Promise<T>,
+): T | Promise<T> {
   const link = isEnabled ? holderChainOf(lease) : null;
-  return link === null ? callback() : runAsHolder(link, callback);
+  return link === null ? callback(lease) : runAsHolder(link, () => callback(lease));
 }
 
 async function runAsHolder<T>(link: HolderChain, callback: () => T | Promise<T>): Promise<T> {

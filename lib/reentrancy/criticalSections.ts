@@ -1,9 +1,8 @@
-/**
- * The `withLock` callbacks that are running in this process, the *critical sections*, by the keys that they hold. To learn which
- * of them are awaiting the current call, pass them to `findAwaiters` in `time/stackTrace.ts`.
- */
+/** The `withLock` callbacks that are running in this process, the *critical sections*, and which of them await a call. */
 import type { Lease } from '../lease/Lease';
 import type { HolderChain } from '../lease/LeasePolicy';
+import type { LockKind } from '../protocol/lockKinds';
+import { type Awaiter, AwaiterSearch } from '../time/stackTrace';
 
 export interface CriticalSection {
   readonly lease: Lease;
@@ -14,28 +13,64 @@ export interface CriticalSection {
   readonly run: () => Promise<unknown>;
 }
 
+/** A key can have thousands of sections, if many nested calls wait for their turn. No call may take the time to visit them all. */
+const MAX_LISTED_PER_KEY = 32;
+
 /** The sections of all `RedisLock` instances, because two instances may use the same masters. */
-const sectionsByKey = new Map<string, Set<CriticalSection>>();
+const search = new AwaiterSearch<CriticalSection>('withLock');
+
+/** The sections of mutexes and read-write locks by key. Readers are kept apart, because a new reader need not look at them. */
+const writersByKey = new Map<string, Set<CriticalSection>>();
+const readersByKey = new Map<string, Set<CriticalSection>>();
 
 /** Lists a section from just before its `run` function is called. */
 export function registerSection(section: CriticalSection): void {
-  for (const key of section.lease.keys) sectionsByKey.set(key, (sectionsByKey.get(key) ?? new Set()).add(section));
+  search.add(section);
+  const byKey = indexOf(section);
+  for (const key of section.lease.keys) byKey?.set(key, (byKey.get(key) ?? new Set()).add(section));
 }
 
 export function unregisterSection(section: CriticalSection): void {
+  search.delete(section);
+  const byKey = indexOf(section);
   for (const key of section.lease.keys) {
-    const sections = sectionsByKey.get(key);
+    const sections = byKey?.get(key);
     sections?.delete(section);
-    if (sections?.size === 0) sectionsByKey.delete(key);
+    if (sections?.size === 0) byKey?.delete(key);
   }
 }
 
-/** The running sections whose lease has one of these keys. */
-export function sectionsHolding(keys: readonly string[]): readonly CriticalSection[] {
-  const sections = keys.flatMap((key) => [...(sectionsByKey.get(key) ?? [])]);
-  return sections.length > 1 ? [...new Set(sections)] : sections;
+/** A permit of a semaphore blocks no particular call, so it is in neither index. */
+function indexOf({ holder: { kind } }: CriticalSection): Map<string, Set<CriticalSection>> | null {
+  if (kind.permitCount !== null) return null;
+  return kind.sharesKey ? readersByKey : writersByKey;
 }
 
-export function allSections(): readonly CriticalSection[] {
-  return sectionsHolding([...sectionsByKey.keys()]);
+/** The running sections that hold this key exclusively, the outermost first. */
+export function writersOf(key: string): Iterable<CriticalSection> {
+  return writersByKey.get(key) ?? [];
+}
+
+/** The running sections that block a call for a mutex or a read-write lock, or null if there are too many to list. */
+export function listBlockers(keys: readonly string[], kind: LockKind): readonly CriticalSection[] | null {
+  const blockers: CriticalSection[] = [];
+  for (const key of keys) {
+    const writers = writersByKey.get(key);
+    const readers = kind.sharesKey ? undefined : readersByKey.get(key);
+    if ((writers?.size ?? 0) + (readers?.size ?? 0) > MAX_LISTED_PER_KEY) return null;
+    if (writers !== undefined) blockers.push(...writers);
+    if (readers !== undefined) blockers.push(...readers);
+  }
+  return blockers;
+}
+
+/**
+ * The sections that are awaiting the current call, innermost first. The caller must await the result.
+ *
+ * @param among a few sections to consider, or null for all
+ */
+export function findAwaitingSections(
+  among: readonly CriticalSection[] | null = null,
+): Promise<readonly Awaiter<CriticalSection>[]> {
+  return search.find(among);
 }

@@ -8,9 +8,8 @@ import { deadlockError } from '../contract/errors';
 import { quoteKey } from '../contract/printable';
 import type { Lease } from '../lease/Lease';
 import { blocks } from '../protocol/lockKinds';
-import { findAwaiters } from '../time/stackTrace';
 import { currentHolderChain } from './asyncContext';
-import { allSections, type CriticalSection, sectionsHolding } from './criticalSections';
+import { type CriticalSection, findAwaitingSections, listBlockers } from './criticalSections';
 import { holdsLeaseOf, reenter, sharesLockNamespace } from './holderChain';
 
 /**
@@ -46,8 +45,7 @@ export function reenterEnclosing(
  */
 export async function isOnBehalfOfHolder(session: AcquireSession, { leasePolicy }: AcquireRequest): Promise<boolean> {
   if (holdsLeaseOf(session, leasePolicy.enclosing) || holdsLeaseOf(session, currentHolderChain())) return true;
-  const holders = allSections().filter(({ holder }) => holdsLeaseOf(session, holder));
-  return (await findAwaiters(holders)).length > 0;
+  return (await findAwaitingSections()).some(({ candidate }) => holdsLeaseOf(session, candidate.holder));
 }
 
 /**
@@ -63,10 +61,18 @@ export function checkSelfWait(
   policy: ReentryPolicy,
   wait: () => Promise<Lease>,
 ): Promise<Lease> {
+  const { keys, kind } = request;
+  // A semaphore may get its permit from another holder. Where the policy is to wait, a call with a limit simply times out, and
+  // only one without a limit needs a warning.
+  if (kind.permitCount !== null || (policy === 'wait' && !waitsForever(session, request))) return wait();
   // A stack trace is slow, and most calls need none, because no callback of this process holds their keys.
-  const suspects = findSuspects(session, request, policy);
-  if (suspects.length === 0) return wait();
-  return findAwaiters(suspects).then(([caller]) => {
+  const suspects = listBlockers(keys, kind)?.filter((section) => isSuspect(section, session, request, policy));
+  if (suspects?.length === 0) return wait();
+  return findAwaitingSections(suspects).then((callers) => {
+    // If the blockers were too many to list, the search has found the callers on all keys, and they are filtered now.
+    const isBlocker = (section: CriticalSection): boolean =>
+      section.lease.keys.some((key) => keys.includes(key)) && isSuspect(section, session, request, policy);
+    const caller = suspects === undefined ? callers.find(({ candidate }) => isBlocker(candidate)) : callers[0];
     if (caller === undefined) return wait();
     const { candidate: section, awaitedAt } = caller;
     if (policy === 'wait' || !section.isFromLocker) {
@@ -83,24 +89,17 @@ export function checkSelfWait(
   });
 }
 
-/** The running callbacks that block this call, and for which it would matter if they were awaiting it. */
-function findSuspects(
+/** Whether a running callback on one of the call's keys blocks it, and it would matter if that callback were awaiting it. */
+function isSuspect(
+  { lease, holder, isFromLocker }: CriticalSection,
   session: AcquireSession,
   request: AcquireRequest,
   policy: ReentryPolicy,
-): readonly CriticalSection[] {
-  const { keys, kind } = request;
-  // A semaphore may get its permit from another holder.
-  if (kind.permitCount !== null) return [];
-  // Where the policy is to wait, a call with a limit simply times out, and only one without a limit needs a warning.
-  const needsWarning = waitsForever(session, request);
-  if (policy === 'wait' && !needsWarning) return [];
-  return sectionsHolding(keys).filter(({ lease, holder, isFromLocker }) => {
-    if (!isFromLocker && !needsWarning) return false;
-    // A reentrant call must also find a caller that has lost the lock, so that it does not acquire the lock again.
-    const isHolder = lease.isValid() || (policy === 'reenter' && isFromLocker && lease.wasLost);
-    return isHolder && blocks(holder.kind, kind) && sharesLockNamespace(session, holder.session);
-  });
+): boolean {
+  if (!isFromLocker && !waitsForever(session, request)) return false;
+  // A reentrant call must also find a caller that has lost the lock, so that it does not acquire the lock again.
+  const isHolder = lease.isValid() || (policy === 'reenter' && isFromLocker && lease.wasLost);
+  return isHolder && blocks(holder.kind, request.kind) && sharesLockNamespace(session, holder.session);
 }
 
 function waitsForever({ options }: AcquireSession, { timeoutMs }: AcquireRequest): boolean {

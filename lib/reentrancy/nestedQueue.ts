@@ -19,11 +19,9 @@ import type { Lease } from '../lease/Lease';
 import type { HolderChain } from '../lease/LeasePolicy';
 import { onLeaseEnd } from '../lease/leaseSignal';
 import { withTimeout } from '../time/sleep';
-import { findAwaiters } from '../time/stackTrace';
 import { Timer } from '../time/Timer';
-import { sectionsHolding } from './criticalSections';
+import { type CriticalSection, findAwaitingSections } from './criticalSections';
 import { FifoMutex } from './FifoMutex';
-import { holderChainOf } from './holderChain';
 
 /** The options of a nested call that limit how long it waits. */
 export interface WaitOptions {
@@ -31,110 +29,141 @@ export interface WaitOptions {
   readonly signal?: AbortSignal | null | undefined;
 }
 
-/** A nested call that is waiting for its turn. */
+/** A nested call, from the start of its wait until it has left its mutexes. */
 interface NestedCall extends WaitOptions {
   readonly context: ContextLike;
-  readonly lease: Lease;
-  readonly holder: HolderChain;
+  readonly section: CriticalSection;
   readonly startedMs: number;
+  /** Whether its callback has started, and has not returned yet. */
+  isRunning: boolean;
+  /** Makes the call check whether its wait is over. */
+  wake: () => void;
 }
 
+type Mutex = FifoMutex<NestedCall>;
+
 /** For each lease: the mutex on which the callbacks that re-enter it take turns. */
-const mutexes = new WeakMap<Lease, FifoMutex>();
+const mutexes = new WeakMap<Lease, Mutex>();
 
-/** For the lease of each running nested callback: the leases whose mutexes it owns, itself or through its callers. */
-const ownedByCallback = new WeakMap<Lease, readonly Lease[]>();
+/** The mutexes of {@link lineFor}, by the line for all leases but the last, and then by the last lease. */
+const lines = new WeakMap<Mutex, WeakMap<Lease, Mutex>>();
 
-function mutexOf(lease: Lease): FifoMutex {
-  const mutex = mutexes.get(lease) ?? new FifoMutex();
-  mutexes.set(lease, mutex);
+function mutexOf(lease: Lease, among = mutexes): Mutex {
+  const mutex = among.get(lease) ?? new FifoMutex();
+  among.set(lease, mutex);
   return mutex;
 }
 
-/** The tails of those of the leases' mutexes that are not free. */
-const busyTails = (leases: readonly Lease[]): readonly Promise<unknown>[] =>
-  leases.flatMap((lease) => mutexes.get(lease)?.tail ?? []);
+/** The mutex on which the calls queue that need exactly these leases. For a single lease, it is the mutex of that lease. */
+function lineFor([first, ...others]: readonly Lease[]): Mutex {
+  return others.reduce(
+    (line, lease) => {
+      const longerLines = lines.get(line) ?? new WeakMap<Lease, Mutex>();
+      lines.set(line, longerLines);
+      return mutexOf(lease, longerLines);
+    },
+    mutexOf(first as Lease),
+  );
+}
+
+const ownerOf = (lease: Lease): NestedCall | null => mutexes.get(lease)?.owner ?? null;
+
+/** A lock of its own already excludes other callbacks, and the callbacks under a read lock do not exclude each other. */
+export function needsTurn({ holder }: CriticalSection): boolean {
+  return holder.parents.length > 0 && !holder.kind.sharesKey;
+}
 
 /**
- * Runs a `withLock` callback. If its lease is nested, it first waits for its turn.
+ * Runs a nested `withLock` callback when its turn has come.
  *
  * @throws LOCK_TIMEOUT, the reason of the signal, or the lease's error if the lease ends during that wait
  */
-export function runSerialized<T>(
+export async function runInTurn<T>(
   context: ContextLike,
-  lease: Lease,
+  section: CriticalSection,
   { timeout, signal }: WaitOptions,
   callback: () => T | Promise<T>,
-): T | Promise<T> {
-  const holder = holderChainOf(lease);
-  // A lock of its own already excludes other callbacks, and the callbacks under a read lock do not exclude each other.
-  if (holder === null || holder.parents.length === 0 || holder.kind.sharesKey) return callback();
-  return runInTurn({ context, lease, holder, timeout, signal, startedMs: performance.now() }, callback);
-}
-
-async function runInTurn<T>(call: NestedCall, callback: () => T | Promise<T>): Promise<T> {
-  const { lease, holder } = call;
-  const callers = leasesInChain(holder.enclosing);
+): Promise<T> {
+  const { lease, holder } = section;
+  const call: NestedCall = {
+    context,
+    section,
+    timeout,
+    signal,
+    startedMs: performance.now(),
+    isRunning: false,
+    wake: () => {},
+  };
   // The targets are the leases whose mutexes this call has to own.
-  let targets = redirectToCallers(holder.parents, callers);
+  let targets = redirectToCallers(holder, []);
   // The stack trace is expensive, so it is consulted only if the call would otherwise wait.
-  if (busyTails(targets).length > 0) {
-    targets = redirectToCallers(holder.parents, [...callers, ...(await findAwaitingCallbacks(callers))]);
+  if (targets.some((target) => ownerOf(target) !== null)) {
+    const awaiting = await findAwaitingSections(targets.flatMap(runningOwnersOf));
+    targets = redirectToCallers(
+      holder,
+      awaiting.map(({ candidate }) => candidate.lease),
+    );
   }
-  const ownedByCallers = targets.flatMap((target) => ownedByCallback.get(target) ?? []);
 
-  // A call that needs several mutexes takes them together, when all are free. If it queued for one while it waited for
-  // another, it could deadlock with the owner of the second, which may still want the first.
-  while (targets.length > 1 && busyTails(targets).length > 0) await waitForTurn(call, busyTails(targets));
-
-  const predecessors = busyTails(targets);
-  let leave: (after: unknown) => void = () => {};
-  const hasLeft = Promise.all([...predecessors, new Promise((resolve) => (leave = resolve))]);
-  for (const target of targets) mutexOf(target).join(hasLeft);
+  const line = lineFor(targets);
+  const needed = targets.map((target) => mutexOf(target));
+  const findBusy = (): Mutex | undefined => needed.find(({ owner }) => owner !== null && owner !== call);
   try {
-    if (predecessors.length > 0) await waitForTurn(call, predecessors);
+    line.join(call);
+    while (line.owner !== call) await waitForWake(call);
+    // A call that needs several mutexes takes them together, when all are free. If it queued for one while it waited for
+    // another, it could deadlock with the owner of the second, which may still want the first. Only the first call of a line
+    // gets here, or each turn would wake all of them.
+    for (let busy = findBusy(); busy !== undefined; busy = findBusy()) {
+      busy.watch(call);
+      await waitForWake(call);
+    }
+    for (const mutex of needed) mutex.join(call);
     lease.signal.throwIfAborted();
-    ownedByCallback.set(lease, [...targets, ...ownedByCallers]);
+    call.isRunning = true;
     return await callback();
   } finally {
-    ownedByCallback.delete(lease);
+    call.isRunning = false;
+    const leave = (): void => [...needed, line].forEach((mutex) => mutex.leave(call));
     // The callback may have started nested callbacks without awaiting them. The next sibling has to wait for those too.
-    leave(mutexes.get(lease)?.tail);
+    if (ownerOf(lease) === null) leave();
+    else mutexOf(lease).watch({ wake: leave });
   }
 }
 
-function leasesInChain(chain: HolderChain | null): readonly Lease[] {
-  const leases: Lease[] = [];
-  for (let holder = chain; holder !== null; holder = holder.enclosing) {
-    if (holder.lease !== null) leases.push(holder.lease);
+/** The running callbacks that own the mutex of a lease, themselves or through their callers. The outermost comes first. */
+function runningOwnersOf(lease: Lease): readonly CriticalSection[] {
+  const owners: CriticalSection[] = [];
+  for (let owner = ownerOf(lease); owner !== null; owner = ownerOf(owner.section.lease)) {
+    if (owner.isRunning) owners.push(owner.section);
   }
-  return leases;
-}
-
-/** The leases of the running nested callbacks, on the same keys, that the stack trace shows to be awaiting this call. */
-async function findAwaitingCallbacks(callers: readonly Lease[]): Promise<readonly Lease[]> {
-  const sections = sectionsHolding(callers.flatMap(({ keys }) => keys));
-  const awaiting = await findAwaiters(sections.filter(({ lease }) => ownedByCallback.has(lease)));
-  return awaiting.map(({ candidate }) => candidate.lease);
+  return owners;
 }
 
 /**
- * The leases whose mutexes a call has to take. Normally these are the leases that it re-enters. If one of the call's own
- * callers owns such a mutex, that caller's lease takes its place, and so on inwards.
+ * The leases whose mutexes a call has to take. Normally these are the leases that it re-enters. If the call's own callers own
+ * such a mutex, the lease of the innermost one takes its place.
+ *
+ * @param awaiting the leases of the callers that the stack trace shows. The holder chain names further ones
  */
-function redirectToCallers(parents: readonly Lease[], callers: readonly Lease[]): readonly Lease[] {
-  const redirect = (target: Lease): Lease => {
-    const owner = callers.find((caller) => ownedByCallback.get(caller)?.includes(target));
-    return owner === undefined ? target : redirect(owner);
+function redirectToCallers({ parents, enclosing }: HolderChain, awaiting: readonly Lease[]): readonly Lease[] {
+  const redirect = (parent: Lease): Lease => {
+    const owners = runningOwnersOf(parent);
+    if (owners.length === 0) return parent;
+    const callers = new Set<Lease | null>(awaiting);
+    for (let holder = enclosing; holder !== null; holder = holder.enclosing) callers.add(holder.lease);
+    return owners.filter(({ lease }) => callers.has(lease)).at(-1)?.lease ?? parent;
   };
   return [...new Set(parents.map(redirect))];
 }
 
-/** Waits until the predecessors have left or the lease has ended, within the call's timeout and signal. */
-async function waitForTurn(call: NestedCall, predecessors: readonly Promise<unknown>[]): Promise<void> {
-  const { context, lease, holder, startedMs, timeout = null, signal = null } = call;
+/** Waits until a mutex wakes the call or its lease has ended, within the call's timeout and signal. */
+async function waitForWake(call: NestedCall): Promise<void> {
+  const { context, section, startedMs, timeout = null, signal = null } = call;
+  const { lease, holder } = section;
   lease.signal.throwIfAborted();
-  const leaseEnded = new Promise<void>((resolve) => onLeaseEnd(lease, resolve));
+  const woken = new Promise<void>((resolve) => (call.wake = resolve));
+  const stopListening = onLeaseEnd(lease, call.wake);
   const remainingOf = (limitMs: number): number => Math.max(0, startedMs + limitMs - performance.now());
   const retries = 0;
   const timeoutError = (): Error =>
@@ -147,10 +176,10 @@ async function waitForTurn(call: NestedCall, predecessors: readonly Promise<unkn
   const isBackground = true;
   const warningTimer = new Timer(() => warnOfLongWait(call), remainingOf(holder.ttlMs), isBackground);
   try {
-    const turn = Promise.race([Promise.all(predecessors), leaseEnded]);
-    await withTimeout(turn, remainingOf(timeout ?? Infinity), signal, timeoutError);
+    await withTimeout(woken, remainingOf(timeout ?? Infinity), signal, timeoutError);
   } finally {
     warningTimer.clear();
+    stopListening();
   }
 }
 
@@ -159,7 +188,8 @@ async function waitForTurn(call: NestedCall, predecessors: readonly Promise<unkn
  * its own caller. That cannot be told apart from a wait behind a slow sibling under `Promise.all`, which must succeed, so the
  * call is warned and not rejected.
  */
-function warnOfLongWait({ context, lease, holder: { session, ttlMs } }: NestedCall): void {
+function warnOfLongWait({ context, section: { lease, holder } }: NestedCall): void {
+  const { session, ttlMs } = holder;
   const message =
     `A nested withLock() for ${lease.keys.map(quoteKey).join(', ')} has waited ${ttlMs} ms for another nested callback ` +
     'to return. If that callback is its own caller, it will wait forever: pass the lease of the innermost withLock() ' +

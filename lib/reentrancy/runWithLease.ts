@@ -8,7 +8,7 @@ import { runHolding } from '../observe/telemetry';
 import { runInAsyncContext } from './asyncContext';
 import { registerSection, unregisterSection } from './criticalSections';
 import { holderChainOf } from './holderChain';
-import { runSerialized, type WaitOptions } from './nestedQueue';
+import { needsTurn, runInTurn, type WaitOptions } from './nestedQueue';
 
 /**
  * Runs the callback of `withLock`, and releases the lease however the callback ends.
@@ -24,13 +24,14 @@ export function runWithLease<T, Held extends Lease>(
   callback: (lease: Held) => T | Promise<T>,
 ): Promise<T> {
   // The callback of `RedisLock.withLock` gets no async context, because a reentrant mutex must wait for it like any other call.
-  const inContext = (): T | Promise<T> =>
-    isFromLocker ? runInAsyncContext(lease, () => callback(lease)) : callback(lease);
+  const inContext = (): T | Promise<T> => (isFromLocker ? runInAsyncContext(lease, callback) : callback(lease));
   const withLock = async (): Promise<T> => {
     let result: T | undefined;
     let failure: { readonly error: unknown } | null = null;
     try {
-      result = await runSerialized(context, lease, options, () => runHolding(lease, inContext));
+      result = await (section !== null && needsTurn(section)
+        ? runInTurn(context, section, options, () => runHolding(lease, inContext))
+        : runHolding(lease, inContext));
     } catch (error) {
       failure = { error };
     }

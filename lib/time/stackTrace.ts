@@ -8,7 +8,21 @@
  */
 import { runInNewContext } from 'node:vm';
 
-type AsyncFunction = () => Promise<unknown>;
+/** Something that a stack trace identifies by the `name` of its `run`, which is an async function or a prototype of some. */
+interface Named {
+  readonly run: object;
+}
+
+/** Candidates, or smaller groups, whose `run` inherits its name from that of the group. */
+class Group<Candidate> implements Named {
+  readonly run = {};
+
+  /** @param height 1 for a group of candidates, 2 for a group of such groups, and so on */
+  constructor(
+    readonly members: Set<Candidate | Group<Candidate>>,
+    readonly height: number,
+  ) {}
+}
 
 /** A candidate whose function is awaiting the current call. */
 export interface Awaiter<Candidate> {
@@ -17,44 +31,102 @@ export interface Awaiter<Candidate> {
   readonly awaitedAt: string | null;
 }
 
-/** With more candidates than this, renaming them costs more than a first trace that may rule them all out. */
-const MAX_RENAMED_UNCHECKED = 32;
+/** Renaming this many functions costs about as much as the further trace that another level of groups needs. */
+const GROUP_SIZE = 16;
 
 /**
- * Finds the candidates whose `run` function is awaiting the current call, innermost first. The caller must await the result.
+ * Finds out which of some running async functions, the *candidates*, are awaiting the current call.
  *
- * V8's async stack trace lists those functions, but only by name. So each candidate is given a unique name for the moment in
- * which the trace is taken.
+ * V8's async stack trace lists those functions, but only by name. So they get unique names for the moment in which a trace is
+ * taken. The names cannot stay, because an error tracker groups errors by their stack, and would split the application's reports.
+ *
+ * Renaming thousands of candidates for each of thousands of calls would block the event loop for seconds. V8 also finds a name
+ * that a function inherits, so the candidates are arranged in a tree of prototypes, in which one renaming marks a whole group.
+ * A search takes one trace for each level, and descends only into the groups that the trace shows.
  *
  * The trace ends at a plain callback, such as that of a timer or a task queue, at a promise with several consumers, and at code
  * that was compiled to generators. The search can therefore miss a candidate that is waiting, but it never reports one that is
  * not.
- *
- * @param candidates each has a function object of its own, and all of these have the same name
  */
-export async function findAwaiters<Candidate extends { readonly run: AsyncFunction }>(
-  candidates: readonly Candidate[],
-): Promise<readonly Awaiter<Candidate>[]> {
-  const name = candidates[0]?.run.name;
-  if (name === undefined) return [];
-  // An async function that returns a promise without awaiting it is linked to that promise only two microtasks later. A trace
-  // that is taken earlier ends at such a function.
-  await Promise.resolve();
-  await Promise.resolve();
-  if (candidates.length > MAX_RENAMED_UNCHECKED && !completeTrace().includes(name)) return [];
+export class AwaiterSearch<Candidate extends Named> {
+  /** The candidates and groups that are in no group. Only a search forms groups, so that most candidates never join one. */
+  readonly #roots = new Set<Candidate | Group<Candidate>>();
+  readonly #groups = new Map<Candidate | Group<Candidate>, Group<Candidate>>();
 
-  let frames: readonly string[];
-  candidates.forEach(({ run }, index) => rename(run, `redlock:${index}:`));
-  try {
-    frames = completeTrace().split('\n');
-  } finally {
-    // An error tracker groups errors by their stack, so names that stayed unique would split the application's reports.
-    for (const { run } of candidates) rename(run, name);
+  /** @param name what the application's stack traces call a candidate's function after a search */
+  constructor(private readonly name: string) {}
+
+  /** @param candidate has a function object of its own */
+  add(candidate: Candidate): void {
+    this.#roots.add(candidate);
   }
-  return frames.flatMap((frame, position) => {
-    const candidate = candidates[Number(/redlock:(\d+):/.exec(frame)?.[1])];
-    return candidate === undefined ? [] : [{ candidate, awaitedAt: firstLocationIn(frames.slice(position + 1)) }];
-  });
+
+  delete(member: Candidate | Group<Candidate>): void {
+    if (this.#roots.delete(member)) return;
+    const group = this.#groups.get(member);
+    this.#groups.delete(member);
+    group?.members.delete(member);
+    if (group?.members.size === 0) this.delete(group);
+  }
+
+  /**
+   * Lists the candidates that are awaiting the current call, innermost first. The caller must await the result.
+   *
+   * @param among the only candidates to consider. Each is renamed, so a long list is slower than none
+   */
+  async find(among: readonly Candidate[] | null = null): Promise<readonly Awaiter<Candidate>[]> {
+    if ((among?.length ?? this.#roots.size) === 0) return [];
+    // An async function that returns a promise without awaiting it is linked to that promise only two microtasks later. A trace
+    // that is taken earlier ends at such a function.
+    await Promise.resolve();
+    await Promise.resolve();
+    let found = this.#findInTrace(among ?? this.#groupRoots());
+    while (found.some(({ candidate }) => candidate instanceof Group)) {
+      const shown = [...new Set(found.map(({ candidate }) => candidate))];
+      found = this.#findInTrace(shown.flatMap((member) => (member instanceof Group ? [...member.members] : [member])));
+    }
+    return found as readonly Awaiter<Candidate>[];
+  }
+
+  #findInTrace<Member extends Candidate | Group<Candidate>>(members: readonly Member[]): readonly Awaiter<Member>[] {
+    let frames: readonly string[];
+    members.forEach(({ run }, index) => rename(run, `redlock:${index}:`));
+    try {
+      frames = completeTrace().split('\n');
+    } finally {
+      for (const member of members) this.#resetName(member);
+    }
+    return frames.flatMap((frame, position) => {
+      const candidate = members[Number(/redlock:(\d+):/.exec(frame)?.[1])];
+      return candidate === undefined ? [] : [{ candidate, awaitedAt: firstLocationAfter(frames, position) }];
+    });
+  }
+
+  #resetName(member: Candidate | Group<Candidate>): void {
+    if (this.#groups.has(member)) Reflect.deleteProperty(member.run, 'name');
+    else rename(member.run, this.name);
+  }
+
+  /** Returns the roots, after grouping them until fewer than {@link GROUP_SIZE} of each height are left. */
+  #groupRoots(): readonly (Candidate | Group<Candidate>)[] {
+    for (let height = 0; ; height += 1) {
+      const roots = [...this.#roots];
+      const peers = roots.filter((root) => (root instanceof Group ? root.height : 0) === height);
+      if (peers.length < GROUP_SIZE) return roots;
+      while (peers.length >= GROUP_SIZE) this.#addGroup(new Group(new Set(peers.splice(-GROUP_SIZE)), height + 1));
+    }
+  }
+
+  #addGroup(group: Group<Candidate>): void {
+    this.#roots.add(group);
+    this.#resetName(group);
+    for (const member of group.members) {
+      this.#roots.delete(member);
+      this.#groups.set(member, group);
+      this.#resetName(member);
+      Object.setPrototypeOf(member.run, group.run);
+    }
+  }
 }
 
 /** Whether Node's `AbortSignal.any` is among the nearest callers. */
@@ -62,14 +134,17 @@ export function isCalledByAbortSignalAny(): boolean {
   return /AbortSignal\.any \(node:/.test(new Error().stack ?? '');
 }
 
-function rename(target: AsyncFunction, name: string): void {
-  Object.defineProperty(target, 'name', { value: name });
+function rename(target: object, name: string): void {
+  Object.defineProperty(target, 'name', { value: name, configurable: true });
 }
 
 /** Skips the frames of built-in functions such as `Promise.all`, which have no line and column. */
-function firstLocationIn(frames: readonly string[]): string | null {
-  const frame = frames.find((text) => /:\d+:\d+\)?$/.test(text));
-  return frame?.trim().replace(/^at (async )?/, '') ?? null;
+function firstLocationAfter(frames: readonly string[], position: number): string | null {
+  for (let next = position + 1; next < frames.length; next += 1) {
+    const frame = frames[next] ?? '';
+    if (/:\d+:\d+\)?$/.test(frame)) return frame.trim().replace(/^at (async )?/, '');
+  }
+  return null;
 }
 
 let traceInOtherRealm: (() => unknown) | undefined;
