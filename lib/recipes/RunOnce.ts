@@ -6,6 +6,7 @@ import type { Refusal } from '../acquire/AcquireRequest';
 import type { Locker } from '../api/Locker';
 import { isLockError } from '../contract/ErrorCode';
 import { isOutageError } from '../quorum/openErrors';
+import { abortOnAny } from '../time/onAbort';
 import { WakeableTimer } from '../time/WakeableTimer';
 import { MAX_OUTAGE_MS, OUTAGE_RETRY_MS, RunMarker } from './RunMarker';
 
@@ -76,8 +77,11 @@ export class RunOnce<Job extends Locker = Locker> {
     // The jitter keeps the hosts from colliding again. Even the shortest pause leaves them time to delete their leftovers.
     const delayMs = Math.min(OUTAGE_RETRY_MS * (1 - Math.random() / 2), this.marker.remainingWaitMs());
     // The next try reports a signal that has fired. During a drain it may be served, and must not be repeated without a pause.
-    const stop = AbortSignal.any(this.job.stopSignals.filter(({ aborted }) => !aborted));
-    await new WakeableTimer().sleep(performance.now() + delayMs, stop);
+    const pendingSignals = this.job.stopSignals.filter(({ aborted }) => !aborted);
+    const stop = new AbortController();
+    const disconnect = abortOnAny(stop, pendingSignals);
+    await new WakeableTimer().sleep(performance.now() + delayMs, stop.signal);
+    disconnect();
     // A try after the period could not run the job, and its lock might make a host skip the next run.
     return this.marker.remainingWaitMs() > 0;
   }

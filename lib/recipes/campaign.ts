@@ -9,7 +9,7 @@ import { lockLostError } from '../contract/errors';
 import type { Lease } from '../lease/Lease';
 import { abortOnRead } from '../lease/leaseSignal';
 import { isOutageError } from '../quorum/openErrors';
-import { onAbort } from '../time/onAbort';
+import { abortOnAny, onAbort } from '../time/onAbort';
 import { MAX_TIMER_MS, Timer } from '../time/Timer';
 import { WakeableTimer } from '../time/WakeableTimer';
 import { checkMutexAndCallback } from './checkMutexAndCallback';
@@ -58,7 +58,21 @@ export async function campaign<Held extends Lease>(
 ): Promise<void> {
   checkMutexAndCallback(mutex, lead, 'campaign(lock.mutex(key), ({ signal }) => lead(signal))');
   const stopSignals = [...signalsIn(signal), ...mutex.stopSignals];
-  const stop = AbortSignal.any(stopSignals);
+  const stop = new AbortController();
+  const disconnect = abortOnAny(stop, stopSignals);
+  try {
+    await runForLeader(mutex, (lease) => serve(lease, lead, stopSignals), stop.signal);
+  } finally {
+    disconnect();
+  }
+}
+
+/** Acquires the mutex and calls `serveAsLeader`, again and again until `stop` fires. */
+async function runForLeader<Held extends Lease>(
+  mutex: Locker<Held>,
+  serveAsLeader: (lease: Held) => Promise<void>,
+  stop: AbortSignal,
+): Promise<void> {
   const { closing } = mutex;
   const wasClosedAtStart = closing.aborted;
   const isCausedByClose = (error: unknown): boolean => closing.aborted && isLockError(error, 'CLOSED', 'NOT_OPENED');
@@ -70,7 +84,7 @@ export async function campaign<Held extends Lease>(
     const startedMs = performance.now();
     const leadOnce = (lease: Held): Promise<unknown> => {
       hasLed = true;
-      return serve(lease, lead, stop, stopSignals).catch((error: unknown) => (failed.error = error));
+      return serveAsLeader(lease).catch((error: unknown) => (failed.error = error));
     };
     try {
       await patientMutex.withLock(leadOnce, { timeout: MAX_TIMER_MS, autoRenew: true, signal: stop });
@@ -103,19 +117,22 @@ function signalsIn(argument: unknown): readonly AbortSignal[] {
 /**
  * Leads until the leader's signal fires, and waits for `lead` to return.
  *
- * @param stop fires when the campaign ends
- * @param stopSignals the sources of `stop`. One may be the signal of a lease, which only checks the clock when it is read
+ * @param stopSignals end the campaign. One may be the signal of a lease, which only checks the clock when it is read
  */
 async function serve<Held extends Lease>(
   lease: Held,
   lead: (leadership: Leadership<Held>) => unknown,
-  stop: AbortSignal,
   stopSignals: readonly AbortSignal[],
 ): Promise<void> {
   const stepDownMarginMs = lease.remaining() * STEP_DOWN_FRACTION;
   const steppingDown = new AbortController();
   const remainingMs = (): number => lease.remaining() - stepDownMarginMs;
-  const end = (): void => steppingDown.abort(lockLostError(null, lease.keys, 'it could not be renewed for too long'));
+  const sources = [...stopSignals, lease.signal];
+  const firedSource = (): AbortSignal | undefined => sources.find(({ aborted }) => aborted);
+  const end = (): void =>
+    steppingDown.abort(
+      firedSource()?.reason ?? lockLostError(null, lease.keys, 'it could not be renewed for too long'),
+    );
   let timer: Timer | undefined;
   // A renewal moves the deadline without telling this function, so the timer only checks whether it has really come.
   const checkDeadline = (): void => {
@@ -123,9 +140,10 @@ async function serve<Held extends Lease>(
     if (delayMs > 0) timer = new Timer(checkDeadline, delayMs);
     else end();
   };
+  const { signal } = steppingDown;
+  const disconnect = abortOnAny(steppingDown, sources);
   checkDeadline();
-  const signal = AbortSignal.any([stop, lease.signal, steppingDown.signal]);
-  abortOnRead(signal, () => stopSignals.some(({ aborted }) => aborted) || remainingMs() <= 0, end);
+  abortOnRead(signal, () => firedSource() !== undefined || remainingMs() <= 0, end);
   try {
     await lead({ signal, fencingToken: lease.fencingToken });
     if (!signal.aborted) await new Promise<void>((resolve) => void onAbort(signal, resolve));
@@ -136,6 +154,7 @@ async function serve<Held extends Lease>(
     throw error;
   } finally {
     timer?.clear();
+    disconnect();
   }
 }
 

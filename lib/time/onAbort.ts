@@ -24,6 +24,21 @@ export function onAbort(signal: AbortSignal, callback: () => void): () => void {
   };
 }
 
+/**
+ * Aborts a controller as soon as one of the signals has fired, with the reason of that signal.
+ *
+ * `AbortSignal.any` cannot be undone, and leaks before Node.js 26: its signal is never freed while it has a listener, even after
+ * it has fired, and on Node.js 20 a long-lived source keeps an entry for every signal that was ever combined from it.
+ *
+ * @returns a function that disconnects the controller from the signals
+ */
+export function abortOnAny(controller: AbortController, signals: readonly AbortSignal[]): () => void {
+  const removers = signals.map((signal) => onAbort(signal, () => controller.abort(signal.reason)));
+  const fired = signals.find(({ aborted }) => aborted);
+  if (fired !== undefined) controller.abort(fired.reason);
+  return () => removers.forEach((remove) => remove());
+}
+
 function addSharedListener(signal: AbortSignal): SharedListener {
   const callbacks = new Set<() => void>();
   const listener = (): void => {
