@@ -10,19 +10,25 @@ import type { RedisClient } from '../config/RedisLockConfig';
 import type { AttemptResult } from '../quorum/QuorumLock';
 import { errorForVotes, type ExecutionStats } from './redlockTypes';
 
+/** Programs pass a huge `retryCount` to mean "no limit", and a log of that length would exhaust the memory. */
+const MAX_ENTRIES = 10_000;
+
 export class AttemptLog {
   readonly #entries: Promise<ExecutionStats>[] = [];
+  readonly #maxLength: number;
 
   /**
-   * @param maxLength `retryCount` + 1
+   * @param attemptCount `retryCount` + 1
    * @param onError called with the reason for each vote against
    */
   constructor(
     private readonly clients: ReadonlySet<RedisClient>,
     private readonly resourceCount: number,
-    private readonly maxLength: number,
+    attemptCount: number,
     private readonly onError: (error: Error) => void,
-  ) {}
+  ) {
+    this.#maxLength = Math.min(attemptCount, MAX_ENTRIES);
+  }
 
   /** The latest attempts, oldest first. */
   get entries(): readonly Promise<ExecutionStats>[] {
@@ -47,11 +53,11 @@ export class AttemptLog {
   /** Completes the log of a call that has failed, by repeating its last attempt, or else by reporting `error`. */
   endWithFailure(error: Error): void {
     const last = this.#entries.at(-1) ?? Promise.resolve(this.#report(() => error));
-    while (this.#entries.length < this.maxLength) this.#entries.push(last);
+    while (this.#entries.length < this.#maxLength) this.#entries.push(last);
   }
 
   #add(entry: Promise<ExecutionStats>): void {
-    if (this.#entries.push(entry) > this.maxLength) void this.#entries.shift();
+    if (this.#entries.push(entry) > this.#maxLength) void this.#entries.shift();
   }
 
   async #statsOf({ votes, ...attempt }: AttemptResult): Promise<ExecutionStats> {
