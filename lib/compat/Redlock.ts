@@ -111,7 +111,7 @@ export class Redlock extends (EventEmitter as new () => RedlockEvents) {
     duration: number,
     settings?: Partial<RedlockSettings>,
   ): Promise<RedlockLock> {
-    checkDuration(duration);
+    requireInteger(duration);
     const call = this.#createCall([...resources], settings);
     const held = await call.acquire(duration);
     return this.#createLock(call, held?.value ?? '', duration, held);
@@ -130,7 +130,7 @@ export class Redlock extends (EventEmitter as new () => RedlockEvents) {
    * @throws BadRequestException BAD_TTL if `duration` is out of range
    */
   async extend(existing: RedlockLock, duration: number, settings?: Partial<RedlockSettings>): Promise<RedlockLock> {
-    checkDuration(duration);
+    requireInteger(duration);
     if (existing.expiration < Date.now()) throw new ExecutionError('Cannot extend an already-expired lock.', []);
     const { resources, value } = existing;
     const call = this.#createCall(resources, settings);
@@ -206,7 +206,7 @@ export class Redlock extends (EventEmitter as new () => RedlockEvents) {
     settingsOrRoutine: Partial<RedlockSettings> | ((signal: RedlockAbortSignal) => Promise<T>) | undefined,
     optionalRoutine?: (signal: RedlockAbortSignal) => Promise<T>,
   ): Promise<T> {
-    checkDuration(duration);
+    requireInteger(duration);
     const settings = { ...this.settings, ...(typeof settingsOrRoutine === 'function' ? undefined : settingsOrRoutine) };
     const routine = optionalRoutine ?? settingsOrRoutine;
     if (typeof routine !== 'function') throw new Error('INVARIANT: routine is not a function.');
@@ -276,7 +276,7 @@ async function releaseAfterRoutine(lock: RedlockLock): Promise<void> {
   }
 }
 
-function checkDuration(duration: number): void {
+function requireInteger(duration: number): void {
   if (Math.floor(duration) !== duration) throw new Error('Duration must be an integer value in milliseconds.');
 }
 

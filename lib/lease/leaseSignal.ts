@@ -2,7 +2,10 @@
 
 import { isCalledByAbortSignalAny } from '../time/stackTrace';
 
-const endCallbacks = new WeakMap<object, Set<() => void>>();
+/** If the callback ends another lease, it returns that lease, whose callbacks are then called too. */
+type EndCallback = () => object | void;
+
+const endCallbacks = new WeakMap<object, Set<EndCallback>>();
 
 /**
  * Calls back when a lease ends for any reason. The lease's public signal is not enough for nested leases, because it
@@ -10,14 +13,22 @@ const endCallbacks = new WeakMap<object, Set<() => void>>();
  *
  * @returns a function that removes the callback
  */
-export function onLeaseEnd(lease: object, callback: () => void): () => void {
+export function onLeaseEnd(lease: object, callback: EndCallback): () => void {
   const registered = endCallbacks.get(lease) ?? new Set();
   endCallbacks.set(lease, registered.add(callback));
   return () => void registered.delete(callback);
 }
 
 export function notifyLeaseEnd(lease: object): void {
-  for (const callback of endCallbacks.get(lease) ?? []) callback();
+  if (!endCallbacks.has(lease)) return;
+  // This is a loop, because a recursion through a thousand levels of nested leases would overflow the stack.
+  const ended = [lease];
+  for (const current of ended) {
+    for (const callback of endCallbacks.get(current) ?? []) {
+      const next = callback();
+      if (next !== undefined) ended.push(next);
+    }
+  }
 }
 
 const CHECK_CLOCK = Symbol('checkClock');

@@ -61,7 +61,7 @@ export async function campaign<Held extends Lease>(
   const stop = new AbortController();
   const disconnect = abortOnAny(stop, stopSignals);
   try {
-    await runForLeader(mutex, (lease) => serve(lease, lead, stopSignals), stop.signal);
+    await runForLeader(mutex, (lease) => leadUntilStopped(lease, lead, stopSignals), stop.signal);
   } finally {
     disconnect();
   }
@@ -119,7 +119,7 @@ function signalsIn(argument: unknown): readonly AbortSignal[] {
  *
  * @param stopSignals end the campaign. One may be the signal of a lease, which only checks the clock when it is read
  */
-async function serve<Held extends Lease>(
+async function leadUntilStopped<Held extends Lease>(
   lease: Held,
   lead: (leadership: Leadership<Held>) => unknown,
   stopSignals: readonly AbortSignal[],

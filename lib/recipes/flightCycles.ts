@@ -60,7 +60,7 @@ function findCycle(
   callers: readonly CriticalSection[],
   visited: Set<CriticalSection>,
 ): readonly string[] | null {
-  const holder = [...writersOf(wait.lockKey)].find((section) => blocks(section, wait));
+  const holder = [...writersOf(wait.lockKey)].find((section) => blocksWait(section, wait));
   if (holder === undefined || visited.has(holder)) return null;
   if (callers.includes(holder)) return [wait.lockKey];
   visited.add(holder);
@@ -72,7 +72,7 @@ function findCycle(
 }
 
 /** A computation that has lost its lock keeps nobody waiting. */
-function blocks({ lease, holder }: CriticalSection, { session }: FlightWait): boolean {
+function blocksWait({ lease, holder }: CriticalSection, { session }: FlightWait): boolean {
   return lease.isValid() && sharesLockNamespace(session, holder.session);
 }
 

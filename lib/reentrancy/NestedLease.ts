@@ -21,7 +21,6 @@ import { onLeaseEnd, abortOnRead, notifyLeaseEnd } from '../lease/leaseSignal';
  */
 export class NestedLease implements Lease {
   readonly #context: ContextLike;
-  readonly #parents: readonly Lease[];
   /**
    * The leases with locks of their own that the parents lead to. A parent that ends also ends this lease at once, so only the
    * roots need to be asked for the time. Asking through the parents would cost more with each level of nesting.
@@ -39,13 +38,12 @@ export class NestedLease implements Lease {
     parents: readonly Lease[],
   ) {
     this.#context = context;
-    this.#parents = parents;
     this.#roots = [...new Set(parents.flatMap((parent) => (#roots in parent ? parent.#roots : [parent])))];
-    this.#unsubscribers = parents.map((parent) => onLeaseEnd(parent, () => this.#lose()));
+    this.#unsubscribers = parents.map((parent) => onLeaseEnd(parent, () => this.#lose(parents)));
     abortOnRead(
       this.signal,
       () => this.#outcome === null && this.#remainingOfRoots() === 0,
-      () => this.#lose(),
+      () => notifyLeaseEnd(this.#lose(this.#roots)),
     );
     // An ordinary lease starts its expiry timer only when its signal is first used. This signal depends on the parents
     // ending on time, so their timers are started now. `abortOnRead` above covers a blocked event loop, in which no
@@ -106,7 +104,8 @@ export class NestedLease implements Lease {
     if (this.#outcome === null) {
       // The lock stays with the enclosing holder, which is what `handed-over` means here.
       this.#outcome = { kind: isValid ? 'handed-over' : 'lost', masters: [] };
-      this.#end();
+      this.#unsubscribe();
+      notifyLeaseEnd(this);
     }
     if (parseKeepFor(this.#context, options, []) !== null && isValid)
       throw nestedLeaseError(this.#context, this.keys, 'release({ keepFor })');
@@ -147,9 +146,12 @@ export class NestedLease implements Lease {
   /**
    * Ends this lease because a parent has ended. It gets an error object of its own, with the parent's as the cause,
    * because `withLock` stores its callback's result on the error.
+   *
+   * @param enclosing the parents or the roots, whichever have shown the end
+   * @returns this lease, whose own nested leases have yet to be notified
    */
-  #lose(): void {
-    const parentError = this.#parents.map(({ error }) => error).find((error) => error !== null);
+  #lose(enclosing: readonly Lease[]): this {
+    const parentError = enclosing.map(({ error }) => error).find((error) => error !== null);
     const error = isLockError(parentError, 'CLOSED')
       ? closedWhileHeldError(this.#context, this.keys)
       : lockLostError(
@@ -158,11 +160,11 @@ export class NestedLease implements Lease {
           `the enclosing call has ${parentError === undefined ? 'released' : 'lost'} it`,
         );
     this.#controller.abort(parentError === undefined ? error : error.withCause(parentError));
-    this.#end();
+    this.#unsubscribe();
+    return this;
   }
 
-  #end(): void {
+  #unsubscribe(): void {
     for (const unsubscribe of this.#unsubscribers) unsubscribe();
-    notifyLeaseEnd(this);
   }
 }

@@ -26,13 +26,13 @@ const readersByKey = new Map<string, Set<CriticalSection>>();
 /** Lists a section from just before its `run` function is called. */
 export function registerSection(section: CriticalSection): void {
   search.add(section);
-  const byKey = indexOf(section);
+  const byKey = keyIndexOf(section);
   for (const key of section.lease.keys) byKey?.set(key, (byKey.get(key) ?? new Set()).add(section));
 }
 
 export function unregisterSection(section: CriticalSection): void {
   search.delete(section);
-  const byKey = indexOf(section);
+  const byKey = keyIndexOf(section);
   for (const key of section.lease.keys) {
     const sections = byKey?.get(key);
     sections?.delete(section);
@@ -41,7 +41,7 @@ export function unregisterSection(section: CriticalSection): void {
 }
 
 /** A permit of a semaphore blocks no particular call, so it is in neither index. */
-function indexOf({ holder: { kind } }: CriticalSection): Map<string, Set<CriticalSection>> | null {
+function keyIndexOf({ holder: { kind } }: CriticalSection): Map<string, Set<CriticalSection>> | null {
   if (kind.permitCount !== null) return null;
   return kind.sharesKey ? readersByKey : writersByKey;
 }

@@ -66,7 +66,7 @@ function lineFor([first, ...others]: readonly Lease[]): Mutex {
   );
 }
 
-const ownerOf = (lease: Lease): NestedCall | null => mutexes.get(lease)?.owner ?? null;
+const mutexOwnerOf = (lease: Lease): NestedCall | null => mutexes.get(lease)?.owner ?? null;
 
 /** A lock of its own already excludes other callbacks, and the callbacks under a read lock do not exclude each other. */
 export function needsTurn({ holder }: CriticalSection): boolean {
@@ -97,7 +97,7 @@ export async function runInTurn<T>(
   // The targets are the leases whose mutexes this call has to own.
   let targets = redirectToCallers(holder, []);
   // The stack trace is expensive, so it is consulted only if the call would otherwise wait.
-  if (targets.some((target) => ownerOf(target) !== null)) {
+  if (targets.some((target) => mutexOwnerOf(target) !== null)) {
     const awaiting = await findAwaitingSections(targets.flatMap(runningOwnersOf));
     targets = redirectToCallers(
       holder,
@@ -126,7 +126,7 @@ export async function runInTurn<T>(
     call.isRunning = false;
     const leave = (): void => [...needed, line].forEach((mutex) => mutex.leave(call));
     // The callback may have started nested callbacks without awaiting them. The next sibling has to wait for those too.
-    if (ownerOf(lease) === null) leave();
+    if (mutexOwnerOf(lease) === null) leave();
     else mutexOf(lease).watch({ wake: leave });
   }
 }
@@ -134,7 +134,7 @@ export async function runInTurn<T>(
 /** The running callbacks that own the mutex of a lease, themselves or through their callers. The outermost comes first. */
 function runningOwnersOf(lease: Lease): readonly CriticalSection[] {
   const owners: CriticalSection[] = [];
-  for (let owner = ownerOf(lease); owner !== null; owner = ownerOf(owner.section.lease)) {
+  for (let owner = mutexOwnerOf(lease); owner !== null; owner = mutexOwnerOf(owner.section.lease)) {
     if (owner.isRunning) owners.push(owner.section);
   }
   return owners;

@@ -57,6 +57,14 @@ async function countObjects(): Promise<number> {
   return total.result.value as number;
 }
 
+/** Node keeps a signal's listeners and dependent signals in collections without `Object.prototype`, which the census misses. */
+function countEntries(signal: AbortSignal): number {
+  const fields = Object.getOwnPropertySymbols(signal).map(
+    (key) => Reflect.get(signal, key) as { size?: number } | null,
+  );
+  return fields.reduce((sum, field) => sum + (field?.size ?? 0), 0);
+}
+
 /** Moves the clock from one timer to the next until the promise has settled. */
 async function finish<T>(promise: Promise<T>): Promise<T> {
   const progress = { hasSettled: false };
@@ -105,7 +113,7 @@ async function main(name: string, counts: readonly number[]): Promise<void> {
     await finish((OPERATIONS[name] as (typeof OPERATIONS)[string])(count, application));
     const work = await takeWork();
     await finish(settle(application));
-    const objects = await countObjects();
+    const objects = (await countObjects()) + countEntries(application.signal);
     costs.push({ work, retained: objects - objectsBefore });
     objectsBefore = objects;
   }

@@ -217,6 +217,14 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
 
   'levels of calls with `within`': (count, { lock }) => nest(count, lock.mutex('key'), true),
 
+  'levels of nested leases that expire': async (count, { lock }) => {
+    const mutex = lock.mutex('key', { ttl: 1_000 });
+    let lease = await mutex.acquire();
+    for (let level = 0; level < count; level += 1) lease = await mutex.acquire({ within: lease });
+    await pause(2_000);
+    assert.equal(lease.signal.aborted, true);
+  },
+
   'nested calls one after another': (count, { lock, held, signal }) =>
     inTurn(count, () => lock.mutex('held').withLock(nothing, { within: held, signal })),
 

@@ -38,6 +38,21 @@ describe('A lock with many holders', () => {
     expect(await countQuestions(deepest)).to.equal(await countQuestions(first));
   });
 
+  it('ends thousands of levels of nested leases without overflowing the stack', async () => {
+    const mutex = lock.mutex('deep');
+    const outermost = await mutex.acquire();
+    let deepest = outermost;
+    const readings: boolean[] = [];
+    for (let level = 0; level < 5_000; level += 1) {
+      deepest = await mutex.acquire({ within: deepest });
+      if (level === 0) deepest.signal.addEventListener('abort', () => readings.push(deepest.signal.aborted));
+    }
+    await outermost.release();
+
+    expect(readings).to.eql([true]);
+    expect(deepest.error).to.have.property('code', 'LOCK_LOST');
+  });
+
   for (const position of [0, 20, 39]) {
     it(`gives a waiter the permit of holder ${position} of 40 when its lease expires`, async () => {
       const semaphore = lock.semaphore(`permits ${position}`, 40);
