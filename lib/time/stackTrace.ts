@@ -14,14 +14,14 @@ interface Named {
 }
 
 /** Candidates, or smaller groups, whose `run` inherits its name from that of the group. */
-class Group<Candidate> implements Named {
-  readonly run = {};
+interface Group<Candidate> extends Named {
+  readonly members: Set<Candidate | Group<Candidate>>;
+  /** 1 for a group of candidates, 2 for a group of such groups, and so on. */
+  readonly height: number;
+}
 
-  /** @param height 1 for a group of candidates, 2 for a group of such groups, and so on */
-  constructor(
-    readonly members: Set<Candidate | Group<Candidate>>,
-    readonly height: number,
-  ) {}
+function isGroup<Candidate extends Named>(member: Candidate | Group<Candidate>): member is Group<Candidate> {
+  return 'members' in member;
 }
 
 /** A candidate whose function is awaiting the current call. */
@@ -81,9 +81,9 @@ export class AwaiterSearch<Candidate extends Named> {
     await Promise.resolve();
     await Promise.resolve();
     let found = this.#findInTrace(among ?? this.#groupRoots());
-    while (found.some(({ candidate }) => candidate instanceof Group)) {
+    while (found.some(({ candidate }) => isGroup(candidate))) {
       const shown = [...new Set(found.map(({ candidate }) => candidate))];
-      found = this.#findInTrace(shown.flatMap((member) => (member instanceof Group ? [...member.members] : [member])));
+      found = this.#findInTrace(shown.flatMap((member) => (isGroup(member) ? [...member.members] : [member])));
     }
     return found as readonly Awaiter<Candidate>[];
   }
@@ -111,9 +111,10 @@ export class AwaiterSearch<Candidate extends Named> {
   #groupRoots(): readonly (Candidate | Group<Candidate>)[] {
     for (let height = 0; ; height += 1) {
       const roots = [...this.#roots];
-      const peers = roots.filter((root) => (root instanceof Group ? root.height : 0) === height);
+      const peers = roots.filter((root) => (isGroup(root) ? root.height : 0) === height);
       if (peers.length < GROUP_SIZE) return roots;
-      while (peers.length >= GROUP_SIZE) this.#addGroup(new Group(new Set(peers.splice(-GROUP_SIZE)), height + 1));
+      while (peers.length >= GROUP_SIZE)
+        this.#addGroup({ run: {}, members: new Set(peers.splice(-GROUP_SIZE)), height: height + 1 });
     }
   }
 
