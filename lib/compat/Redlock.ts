@@ -329,7 +329,7 @@ export class RedlockLock {
     readonly resources: string[],
     /** The lock token that is stored in Redis. Anyone who knows it can extend or release the lock, so do not log it. */
     readonly value: string,
-    /** The votes in each attempt of the call that returned this lock, up to the last `retryCount` + 1. */
+    /** The votes in each attempt of the call that returned this lock, up to the last `retryCount` + 1 or 10,000. */
     readonly attempts: readonly Promise<ExecutionStats>[],
     /** The time until which the lock is certain to be held, comparable to `Date.now()`. 0 once released or extended. */
     public expiration: number,
