@@ -104,8 +104,13 @@ export default tseslint.config(
     rules: {
       'no-restricted-syntax': [
         'error',
-        { selector: 'ImportExpression', message: 'Use a static import, which the layer rules can check.' },
+        {
+          selector: 'ImportExpression',
+          message: 'Use a static import, which the layer rules can check. Jest cannot run import() by default.',
+        },
       ],
+      // A module that is loaded on first use must be in the same folder, and so in the same layer.
+      '@typescript-eslint/no-require-imports': ['error', { allow: [String.raw`^\./\w+$`] }],
     },
   },
   {

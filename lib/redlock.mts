@@ -3,4 +3,4 @@
  * whole `module.exports` object of the CommonJS file instead of the class.
  */
 export * from './redlock.js';
-export { Redlock as default } from './compat/Redlock.js';
+export { Redlock as default } from './index.js';

@@ -6,7 +6,7 @@ import { quorumSize } from '../config/LockOptions';
 import { resolveMasters } from '../config/resolveMasters';
 import { traceIdOf, type ContextLike } from '../contract/Context';
 import type { IReferences } from '../contract/References';
-import { memoryWarning } from '../memory/MemoryConnection';
+import { memoryWarning } from '../memory/memoryMasters';
 import type { GaugePublisher } from '../observe/GaugePublisher';
 import type { Gauges } from '../observe/LockEvent';
 import { Observer } from '../observe/Observer';

@@ -151,7 +151,7 @@ export function retainOutcome(extended: ExtendResult, mayHaveExpired: boolean): 
   const { masterVotes } = 'votes' in extended ? extended.votes : extended;
   const masters = masterVotes.map(({ address, vote }) => ({
     address,
-    answer: vote?.kind === 'granted' ? 'kept' : describeReply(vote),
+    answer: vote?.kind === 'granted' ? 'kept' : describeAnswer(vote),
   }));
   return { kind: extended.kind === 'lost' && mayHaveExpired ? 'expired' : RETAIN_OUTCOMES[extended.kind], masters };
 }
@@ -167,7 +167,7 @@ export class LazyReleaseOutcome implements ReleaseOutcome {
   }
 
   get masters(): readonly MasterAnswer[] {
-    return this.#votes.masterVotes.map(({ address, vote }) => ({ address, answer: describeReply(vote) }));
+    return this.#votes.masterVotes.map(({ address, vote }) => ({ address, answer: describeAnswer(vote) }));
   }
 
   toJSON(): ReleaseOutcome {
@@ -181,7 +181,7 @@ export class LazyReleaseOutcome implements ReleaseOutcome {
 
 const REPLY_NAMES = { granted: 'released', taken: 'gone', absent: 'not held' } as const;
 
-function describeReply(vote: Vote | null): string {
+function describeAnswer(vote: Vote | null): string {
   if (vote === null) return NOT_WAITED_FOR;
   return vote.kind === 'none' ? describeMasterError(vote.error) : REPLY_NAMES[vote.kind];
 }

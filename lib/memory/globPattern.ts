@@ -17,7 +17,7 @@ type Element = '*' | ((byte: string) => boolean);
 /** Returns a function that says whether a key matches the pattern. */
 export function globMatcher(pattern: string): (key: string) => boolean {
   const elements = [...bytesOf(pattern).matchAll(ELEMENT)].map(parseElement);
-  return (key) => matches(elements, bytesOf(key));
+  return (key) => matchesElements(elements, bytesOf(key));
 }
 
 /** A string with one character for each byte of the text's UTF-8 encoding. */
@@ -36,7 +36,7 @@ function parseElement([source, negation, members, literal]: RegExpMatchArray): E
 }
 
 /** A regular expression would be shorter, but could take exponential time for a pattern with many stars. */
-function matches(elements: readonly Element[], bytes: string): boolean {
+function matchesElements(elements: readonly Element[], bytes: string): boolean {
   // The lengths of the prefixes of the key that the elements so far can match, in ascending order.
   let lengths = [0];
   for (const element of elements) {

@@ -20,7 +20,7 @@ import { isConnected, isStarting } from '../master/MasterState';
 import type { DueOrphan } from '../master/OrphanedLocks';
 import type { ServerInfo } from '../master/ServerInfo';
 import { Rediscovery } from '../master/topology/Rediscovery';
-import { memoryConnection } from '../memory/MemoryConnection';
+import { memoryConnection } from '../memory/memoryMasters';
 import type { WarningFields } from '../observe/LockEvent';
 import type { Observer } from '../observe/Observer';
 import { permissionChecks } from '../protocol/permissions';

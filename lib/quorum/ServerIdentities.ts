@@ -24,7 +24,7 @@ export class ServerIdentities {
     signal.throwIfAborted();
     if (server.isReplica) throw replicaError(master);
 
-    const identity = identityOf(master, server);
+    const identity = serverKeyOf(master, server);
     const existing = this.#connectedMasters.get(identity);
     if (existing !== undefined) {
       const message = `is the same server as ${existing.label}; list each server only once`;
@@ -35,12 +35,12 @@ export class ServerIdentities {
   }
 
   isConnectedTo(master: Master, server: ServerInfo): boolean {
-    return this.#connectedMasters.get(identityOf(master, server)) === master;
+    return this.#connectedMasters.get(serverKeyOf(master, server)) === master;
   }
 }
 
 /** The run id identifies a server. The hash tag is added because one cluster node may serve several voting slots. */
-function identityOf({ endpoint }: Master, { runId }: ServerInfo): string {
+function serverKeyOf({ endpoint }: Master, { runId }: ServerInfo): string {
   return hashTagOf(endpoint) + runId;
 }
 

@@ -24,7 +24,7 @@ const CLIENT_ADVICE: Partial<Record<MasterErrorKind, string>> = {
  * error, such as a wrong password, on so many masters that the rest cannot form a quorum.
  */
 export function findFatalError(masters: readonly Master[], quorum: number): MasterError | null {
-  const errors = errorsOf(masters);
+  const errors = masterErrorsOf(masters);
   const duplicate = errors.find(({ kind }) => kind === 'duplicate');
   if (duplicate !== undefined) return duplicate;
   const permanent = errors.filter(({ kind }) => isPermanent(kind));
@@ -37,12 +37,12 @@ export function findFatalError(masters: readonly Master[], quorum: number): Mast
  * may be in progress. If the wait ends first, the address is more likely to be wrong.
  */
 function findBlockingReplica(masters: readonly Master[], quorum: number): MasterError | null {
-  const blocking = errorsOf(masters).filter(({ kind }) => kind === 'replica' || isPermanent(kind));
+  const blocking = masterErrorsOf(masters).filter(({ kind }) => kind === 'replica' || isPermanent(kind));
   if (blocking.length <= masters.length - quorum) return null;
   return blocking.find(({ kind }) => kind === 'replica') ?? null;
 }
 
-function errorsOf(masters: readonly Master[]): readonly MasterError[] {
+function masterErrorsOf(masters: readonly Master[]): readonly MasterError[] {
   return masters.flatMap(({ state }) => (state.kind === 'unavailable' ? [state.error] : []));
 }
 

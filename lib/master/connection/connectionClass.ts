@@ -6,6 +6,5 @@
 import type { Connection } from './Connection';
 
 export function loadConnectionClass(): typeof Connection {
-  // eslint-disable-next-line @typescript-eslint/no-require-imports
   return (require('./Connection') as { readonly Connection: typeof Connection }).Connection;
 }

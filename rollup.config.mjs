@@ -1,0 +1,126 @@
+/**
+ * `npm run build`: bundles `lib/` and its declarations into `dist/`. A short-lived process, such as a serverless function,
+ * would otherwise spend much of its time on finding and reading some 200 files.
+ *
+ * All entry points are built together, so that they share one copy of each module. With separate copies, `instanceof` would
+ * fail across entry points, and the instrumentation would observe no lock.
+ */
+import { readFileSync, rmSync } from 'node:fs';
+import { basename, isAbsolute, join } from 'node:path';
+import MagicString from 'magic-string';
+import { dts } from 'rollup-plugin-dts';
+import ts from 'typescript';
+
+const ROOT = import.meta.dirname;
+const DIST = join(ROOT, 'dist');
+
+/** The modules of `lib/` that applications import. */
+const PUBLIC_MODULES = ['index', 'redlock', 'opentelemetry'];
+
+const sourceOf = (module) => join(ROOT, 'lib', `${module}.ts`);
+const inputOf = (modules) => Object.fromEntries(modules.map((module) => [module, sourceOf(module)]));
+const isDependency = (id) => !id.startsWith('.') && !isAbsolute(id);
+
+/** Removes the types. esbuild would be faster, but it renames inner functions and classes, which stack traces show. */
+const compile = {
+  name: 'compile',
+  resolveId(source, importer) {
+    return importer && ts.resolveModuleName(source, importer, {}, ts.sys).resolvedModule?.resolvedFileName;
+  },
+  transform(source, fileName) {
+    if (!fileName.endsWith('.ts')) return null;
+    const compilerOptions = { target: 'ES2022', module: 'ES2022', removeComments: true, sourceMap: true };
+    const { outputText, sourceMapText } = ts.transpileModule(source, { fileName, compilerOptions });
+    return { code: outputText.replace(/^\/\/# sourceMappingURL=.*/m, ''), map: sourceMapText };
+  },
+};
+
+const COMMONS = 'pip-services4-commons-node';
+const COMMONS_EXCEPTIONS = ['BadRequest', 'Config', 'Conflict', 'Connection', 'Internal', 'InvalidState'];
+/** The classes that `lib/` imports from that package. The build fails if one is missing here. */
+const COMMONS_FILES = [
+  'data/StringValueMap',
+  'convert/StringConverter',
+  ...COMMONS_EXCEPTIONS.map((kind) => `errors/${kind}Exception`),
+];
+
+/**
+ * Imports each class of the Pip.Services commons from its own file, because the package's index loads twice as many files.
+ * They are the same classes that an application gets from the index. The version range `^0.0.2` allows only one version, so
+ * the paths cannot change unnoticed.
+ */
+const narrowCommons = {
+  name: 'narrow-commons',
+  resolveId: (source) => (source === COMMONS ? `\0${COMMONS}` : null),
+  load(id) {
+    if (id !== `\0${COMMONS}`) return null;
+    return COMMONS_FILES.map((file) => `export { ${basename(file)} } from '${COMMONS}/obj/src/${file}.js';`).join('\n');
+  },
+};
+
+/**
+ * Gives each module that `lib/` loads on first use, with `require('./name')`, a file of its own. The call remains a `require`
+ * of a literal path, which the bundlers of applications can follow.
+ */
+const splitAtRequire = {
+  name: 'split-at-require',
+  async transform(code, importer) {
+    const edited = new MagicString(code);
+    for (const { 0: literal, 1: path, index } of code.matchAll(/(?<=\brequire\()'(\.\/\w+)'/g)) {
+      const { id } = await this.resolve(path, importer);
+      const options = { implicitlyLoadedAfterOneOf: [importer], preserveSignature: 'allow-extension' };
+      const chunk = this.emitFile({ type: 'chunk', id, ...options });
+      edited.overwrite(index, index + literal.length, `import.meta.ROLLUP_FILE_URL_${chunk}`);
+    }
+    return edited.hasChanged() ? { code: edited.toString(), map: edited.generateMap({ hires: true }) } : null;
+  },
+  resolveFileUrl: ({ relativePath }) => `'${relativePath.startsWith('.') ? '' : './'}${relativePath}'`,
+};
+
+/**
+ * Keeps what the main entry point imports in one file. Rollup would split it by the entry points that use each module, and
+ * every process would read a dozen files.
+ */
+function chunkOf(id, { getModuleInfo }) {
+  return getModuleInfo(sourceOf('index')).importedIds.includes(id) ? 'library' : null;
+}
+
+/** The ES module `redlock.mjs` has no code of its own, and must load the same CommonJS files as `require` does. */
+const copyEsmEntryPoint = {
+  name: 'copy-esm-entry-point',
+  generateBundle() {
+    const source = readFileSync(join(ROOT, 'lib', 'redlock.mts'), 'utf8');
+    for (const fileName of ['redlock.mjs', 'redlock.d.mts']) this.emitFile({ type: 'asset', fileName, source });
+  },
+};
+
+// Rollup does not remove the output of an earlier build, and npm would publish it.
+rmSync(DIST, { recursive: true, force: true });
+
+export default [
+  {
+    input: inputOf([...PUBLIC_MODULES, 'cli/redlock']),
+    external: (id) => isDependency(id) && !id.endsWith(COMMONS),
+    plugins: [narrowCommons, compile, splitAtRequire, copyEsmEntryPoint],
+    // The package then contains the same code that the specs run.
+    treeshake: false,
+    output: {
+      dir: DIST,
+      format: 'cjs',
+      exports: 'named',
+      esModule: true,
+      interop: (id) => (id.startsWith('node:') ? 'default' : 'auto'),
+      generatedCode: { preset: 'es2015', symbols: false },
+      manualChunks: chunkOf,
+      chunkFileNames: 'chunks/[name].js',
+      hoistTransitiveImports: false,
+      sourcemap: true,
+    },
+  },
+  {
+    input: inputOf(PUBLIC_MODULES),
+    external: isDependency,
+    plugins: [dts({ tsconfig: join(ROOT, 'tsconfig.build.json') })],
+    output: { dir: DIST, manualChunks: chunkOf, chunkFileNames: 'chunks/[name].d.ts', minifyInternalExports: false },
+  },
+];
