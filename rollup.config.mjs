@@ -94,6 +94,12 @@ const copyEsmEntryPoint = {
   },
 };
 
+/** The plugin for declarations exports every class as a value, even `Locker`, which applications get only as a type. */
+const keepTypeOnlyExports = {
+  name: 'keep-type-only-exports',
+  renderChunk: (code) => code.replace(/(?<=^export \{.*) Locker,/m, ' type Locker,'),
+};
+
 // Rollup does not remove the output of an earlier build, and npm would publish it.
 rmSync(DIST, { recursive: true, force: true });
 
@@ -119,8 +125,15 @@ export default [
   },
   {
     input: inputOf(PUBLIC_MODULES),
-    external: isDependency,
-    plugins: [dts({ tsconfig: join(ROOT, 'tsconfig.build.json') })],
-    output: { dir: DIST, manualChunks: chunkOf, chunkFileNames: 'chunks/[name].d.ts', minifyInternalExports: false },
+    // The other entry points refer to `index.d.ts`, because two declarations of a class with private members are incompatible.
+    external: (id) => isDependency(id) || id === './index',
+    makeAbsoluteExternalsRelative: false,
+    plugins: [dts({ tsconfig: join(ROOT, 'tsconfig.build.json') }), keepTypeOnlyExports],
+    output: {
+      dir: DIST,
+      paths: { './index': './index.js' },
+      // The plugin drops this directive of the sources. Without it, `Symbol.asyncDispose` is unknown to most applications.
+      banner: ({ name }) => (name === 'index' ? '/// <reference lib="esnext.disposable" />' : ''),
+    },
   },
 ];

@@ -2,16 +2,18 @@
  * The entry point `pip-services4-redlock-node/redlock`: a drop-in replacement for version 5 of the `redlock` package,
  * with the same export names.
  */
-import type { RedisClient } from './config/RedisLockConfig';
+import type { RedisClient } from './index';
 
-export { Redlock as default, RedlockLock as Lock, type RedlockAbortSignal } from './compat/Redlock';
 export {
   ExecutionError,
+  Redlock as default,
+  RedlockLock as Lock,
   ResourceLockedError,
   type ExecutionResult,
   type ExecutionStats,
+  type RedlockAbortSignal,
   type RedlockSettings as Settings,
-} from './compat/redlockTypes';
+} from './index';
 
 /** The vote of one client. No method returns it; it exists so that code that imports it from `redlock` still compiles. */
 export type ClientExecutionResult =

@@ -3,14 +3,15 @@
  * mistakes show only in an installed package, such as importing a development dependency or leaving a file out of
  * `files`.
  */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { application, BUNDLER_PACKAGES, makeBundles } from './bundles.mjs';
+import { application, BUNDLER_PACKAGES, makeBundles, readmeExample } from './bundles.mjs';
 import { checkCompile, MODULE_SETTINGS } from './compile.mjs';
 import { checkCompilers, COMPILERS, COMPILER_PACKAGES } from './compilers.mjs';
 import { COMMONJS, ESM } from './consumer.mjs';
 import { checkBuilt, checkDeclarations, checkExampleImports, checkExports, checkFileList } from './contents.mjs';
 import { demand } from './demand.mjs';
+import { checkCommand, checkLoading } from './loading.mjs';
 import { checkLinks } from './links.mjs';
 import { check, inFolder, run } from './steps.mjs';
 import { install, pack, ROOT } from './tarball.mjs';
@@ -38,17 +39,21 @@ function checkRun(project, file, text) {
   run(project, process.execPath, file);
 }
 
-/** Runs programs against a temporary master. */
+/** Runs programs against temporary masters. `runBundles.ts` describes the options. */
 function runWithMaster(...programs) {
   run(ROOT, process.execPath, '--require', 'tsx/cjs', join(ROOT, 'spec', 'package', 'runBundles.ts'), ...programs);
+}
+
+function checkApplication(project, name, ...nodeOptions) {
+  const program = join(project, 'application.mjs');
+  writeFileSync(program, application(name));
+  runWithMaster(...nodeOptions, program);
 }
 
 /** A git repository has no dist/, so npm must build the package. npm installs the last commit, not the working tree. */
 function checkGit(project, name) {
   install(project, `git+file://${ROOT}`);
-  const program = join(project, 'application.mjs');
-  writeFileSync(program, application(name));
-  runWithMaster(program);
+  checkApplication(project, name);
 }
 
 function checkTelemetry(project, name) {
@@ -63,11 +68,11 @@ async function checkPackage(folder) {
   const tarball = await check('npm pack builds a tarball', () => pack(folder));
   const files = listTarball(tarball);
   await check('the tarball contains dist/ and the documentation, but no sources or tests', () => checkFileList(files));
-  await check('dist/ matches the sources in lib/', () => checkBuilt(files, join(ROOT, 'lib')));
   await check('the tarball installs into an empty project', () => install(project, tarball));
   const { name } = readJson(join(ROOT, 'package.json'));
   const installed = join(project, 'node_modules', name);
   const manifest = readJson(join(installed, 'package.json'));
+  await check('dist/ keeps the names of the sources, and maps to them', () => checkBuilt(installed, files));
   await check('exports puts types first and points to files that exist', () => checkExports(manifest, files));
   await check('every relative link in its Markdown files leads to a packed file', () => checkLinks(installed, files));
   await check('the examples import only packages and each other', () => checkExampleImports(installed, files));
@@ -78,6 +83,11 @@ async function checkPackage(folder) {
   await check('it installs the command redlock', () =>
     demand(run(project, join('node_modules', '.bin', 'redlock'), '--help').startsWith('redlock run KEY'), 'no usage'),
   );
+  await check('it loads each part only when that is first needed', () => checkLoading(project, name, runWithMaster));
+  await check('the command turns on the compile cache, and reads a YAML file', () => checkCommand(project, manifest));
+  await check('it detects a deadlock with source maps enabled', () =>
+    checkApplication(project, name, '--enable-source-maps'),
+  );
   for (const settings of MODULE_SETTINGS) {
     await check(`a strict TypeScript consumer compiles under ${settings.name}`, () =>
       checkCompile(project, name, typeRoot, settings),
@@ -85,18 +95,21 @@ async function checkPackage(folder) {
   }
 
   const applications = join(folder, 'applications');
-  const bundled = join(folder, 'bundled');
-  await check('it installs alongside other compilers and a bundler', () =>
+  await check('it installs alongside other compilers and the bundlers', () =>
     install(applications, tarball, ...COMPILER_PACKAGES, ...BUNDLER_PACKAGES),
   );
   await check(`strict applications compile with TypeScript ${COMPILERS.join(', ')}, with and without @types/node`, () =>
     checkCompilers(applications, name),
   );
-  mkdirSync(bundled);
-  const bundles = await check('esbuild bundles it, as ESM with the banner from the manual and as CommonJS', () =>
-    makeBundles(applications, bundled, name, join(ROOT, 'docs', 'recipes.md')),
+  const bundles = await check('esbuild and webpack bundle and minify an application', () =>
+    makeBundles(applications, join(folder, 'bundled'), application(name), { hasTopLevelAwait: false }),
   );
-  await check('the bundles acquire a lock on a master', () => runWithMaster(...bundles));
+  await check('the bundles acquire locks, and detect a deadlock', () => runWithMaster(...bundles));
+  const { source, output } = readmeExample(readFileSync(join(ROOT, 'README.md'), 'utf8'));
+  const examples = await check("esbuild and webpack bundle and minify the README's example", () =>
+    makeBundles(applications, join(folder, 'example'), source, { hasTopLevelAwait: true }),
+  );
+  await check('the bundles print what the README says', () => runWithMaster('--output', output, ...examples));
   const traced = join(folder, 'traced');
   await check('it installs alongside OpenTelemetry', () => install(traced, tarball, ...TELEMETRY_PACKAGES));
   await check('a service exports a trace and the metrics', () => checkTelemetry(traced, name));

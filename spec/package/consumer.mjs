@@ -60,7 +60,7 @@ assert(missed.length === 0, 'not importable by name: ' + missed.join(', '));
 /** The expected error proves that the types were found: with `any`, the compiler would report none. */
 export const TYPESCRIPT = `
 import type { EventEmitter } from 'node:events';
-import { ${VALUES.join(', ')}, type ILock } from '${NAME}';
+import { ${VALUES.join(', ')}, Locker, type ILock } from '${NAME}';
 import Redlock, { Lock as RedlockLock, type ExecutionResult } from '${NAME}/redlock';
 import { instrumentLocks } from '${NAME}/opentelemetry';
 ${USE}
@@ -75,5 +75,7 @@ const plain: ILock = lock;
 const base: Lock = lock;
 // @ts-expect-error isOpen returns a boolean
 const text: string = lock.isOpen();
+// @ts-expect-error Locker is exported only as a type
+void Locker;
 export const all: readonly unknown[] = [open, plain, base, text, created, instrumentLocks, ErrorCode];
 `;

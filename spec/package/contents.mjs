@@ -1,5 +1,6 @@
 /** Checks the files in the tarball, and its package.json. */
 import { readdirSync, readFileSync } from 'node:fs';
+import { SourceMap } from 'node:module';
 import { join, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
@@ -11,6 +12,11 @@ const EXAMPLE = /^(examples\/|docker\/docker-compose\.dev\.yml$)/;
 /** The README links to the manual with relative paths, so the package includes all of it. */
 const MANUAL = fileURLToPath(new URL('../../docs', import.meta.url));
 const TEST_FILE = /(^|\/)(spec|tests?|__tests__)\/|[.-](spec|test)\./;
+/** Rollup appends `$1` to a top-level name that two modules use. A constant that holds no function is never seen. */
+const RENAMED =
+  /^(?:declare |abstract |async )*(?:function\*?|class|interface|type|enum|(?:const|let)(?= \S+ = (?:async |\(.*=>|function|class))) (\w+\$\w+)/gm;
+/** Installing the package, and packing it into a serverless function, take longer with every file. */
+const MAX_FILES = 99;
 const NEVER_DECLARED = ['redlock', 'ioredis', '@opentelemetry'];
 
 function filesBelow(folder) {
@@ -20,7 +26,8 @@ function filesBelow(folder) {
 }
 
 export function checkFileList(allFiles) {
-  const files = allFiles.filter((file) => !EXAMPLE.test(file));
+  demand(allFiles.length <= MAX_FILES, `the tarball contains ${allFiles.length} files, more than ${MAX_FILES}`);
+  const files = allFiles.filter((file) => !EXAMPLE.test(file) && file !== 'bench/README.md');
   const documents = [...DOCUMENTS, ...filesBelow(MANUAL).map((file) => `docs/${file}`)];
   const missing = documents.filter((file) => !files.includes(file));
   demand(missing.length === 0, `the tarball lacks ${missing.join(', ')}`);
@@ -45,20 +52,19 @@ export function checkExampleImports(installed, files) {
   }
 }
 
-/** The compiler does not remove the output of deleted sources, so a stale dist/ could publish it. */
-export function checkBuilt(files, lib) {
-  const sources = filesBelow(lib).filter((file) => /\.m?ts$/.test(file));
-  const expected = sources.flatMap((file) => {
-    return ['.$1js', '.d.$1ts'].map((extension) => `dist/${file.replace(/\.(m?)ts$/, extension)}`);
-  });
-  const unbuilt = expected.filter((file) => !files.includes(file));
-  demand(unbuilt.length === 0, `lib/ has sources whose build is not in the tarball: ${unbuilt.join(', ')}`);
-  const known = new Set(expected);
-  const stale = files.filter((file) => file.startsWith('dist/') && !known.has(file));
-  demand(
-    stale.length === 0,
-    `dist/ contains files without a source in lib/; remove dist/ and build: ${stale.join(', ')}`,
-  );
+/** A stack trace must name each function as the sources do, and a source map must lead to the line that defines it. */
+export function checkBuilt(installed, files) {
+  const read = (file) => readFileSync(join(installed, file), 'utf8');
+  const built = files.filter((file) => /^dist\/.*\.(js|d\.ts)$/.test(file));
+  const renamed = built.flatMap((file) => [...read(file).matchAll(RENAMED)].map(([, name]) => name));
+  demand(renamed.length === 0, `the bundler renamed ${renamed.join(', ')}; give each a name that is unique in lib/`);
+
+  const code = read('dist/chunks/library.js').split('\n');
+  const line = code.findIndex((text) => text.startsWith('class RedisLock '));
+  const payload = JSON.parse(read('dist/chunks/library.js.map'));
+  const { originalSource, originalLine } = new SourceMap(payload).findEntry(line, 0);
+  const original = payload.sourcesContent[payload.sources.indexOf(originalSource)]?.split('\n')[originalLine];
+  demand(original?.startsWith('export class RedisLock ') === true, `the source map leads to '${original}'`);
 }
 
 export function checkExports(manifest, files) {

@@ -122,6 +122,16 @@ async function checkRecovery(key) {
   assert.equal(await theirs.tryAcquireLock(null, key, LONG_MS), false);
 }
 
+/** These parts of the library are separate files, which the runtime loads on first use. */
+async function checkLazyParts(key) {
+  const inMemory = new RedisLock('memory://contract');
+  assert.equal(await inMemory.mutex(key).withLock((lease) => lease.isValid()), true);
+  await inMemory.close();
+  const notACluster = new RedisLock(uris[1].replace('redis:', 'redis-cluster:'), { connect_timeout: 200 });
+  await assert.rejects(notACluster.open(null), isLockError);
+  await notACluster.close();
+}
+
 async function main() {
   const { bun, deno, node } = process.versions;
   console.log(bun ? `bun ${bun}` : deno ? `deno ${deno}` : `node ${node}`);
@@ -136,6 +146,7 @@ async function main() {
   await step('renew', () => checkRenewal(['contract/a', 'contract/b']));
   await step('fence', () => checkFencing('contract/fenced'));
   await step('hand over', () => checkHandOver('contract/handed'));
+  await step('load on first use', () => checkLazyParts('contract/lazy'));
   await mine.acquireLock(null, 'contract/kept', LONG_MS);
   console.log('  now kill a master');
   await step('lose a master', async () => {

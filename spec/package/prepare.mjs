@@ -1,10 +1,8 @@
 /** Part of the `prepare` script, which npm runs before it packs the package or installs it from a directory or git. */
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { ROOT } from './tarball.mjs';
 
-if (!existsSync(`${ROOT}/node_modules/typescript`)) {
+if (!existsSync(`${ROOT}/node_modules/rollup`)) {
   console.error(`This package is not built yet, and its compiler is missing: run "npm ci" in ${ROOT} first.`);
   process.exit(1);
 }
-// The compiler does not remove the output of deleted sources, and npm would publish it.
-rmSync(`${ROOT}/dist`, { recursive: true, force: true });
