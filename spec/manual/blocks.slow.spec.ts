@@ -19,6 +19,7 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
   ['redlock run nightly-report --skip --once-per 12h -- ./report.sh', 'command/recipes.slow.spec.ts runs it'],
   ['redlock run deploy --timeout 10m -- ./deploy.sh', 'likewise'],
   ['REDLOCK_CONNECTIONS=redis://127.0.0.1:6381,redis://127.0.0.1:6382,redis://127.0.0.1:6383', 'likewise'],
+  ['connections: redis://a:6379,redis://b:6379,redis://c:6379', 'a test below parses it'],
   ['npm ci && npm run demo', 'the demo has specs of its own'],
   ['npm ci && npm test', '.ci/run runs it'],
   [
@@ -112,6 +113,13 @@ describe('The code in the documentation', function () {
       expect(() => transformSync(text, { loader: 'js' }), `${file}:${line}`).not.to.throw();
       expect(text, `${file}:${line}`).not.to.match(/\bawait using\b/);
     }
+  });
+
+  it('has a file for --config that names three masters and a prefix', () => {
+    const [file] = blocks.filter(isIn('yml'));
+    const { connections, options, warnings } = parseConfig(parse(file?.text ?? '') as object);
+
+    expect([connections.length, options.keyPrefix, warnings]).to.deep.equal([3, 'shop:', []]);
   });
 
   it('compiles with strict settings', () => {
