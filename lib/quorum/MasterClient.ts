@@ -16,6 +16,7 @@ import { decodeVerify, encodeVerify, VERIFY } from '../protocol/verify';
 import { encodeLeaveQueues, LEAVE_QUEUES } from '../protocol/waitQueue';
 import type { QuorumLock } from './QuorumLock';
 import { RecentReleases } from './RecentReleases';
+import type { VoteRequest } from './RedlockEngine';
 import { ABSENT, type FencingProposal, GONE, GRANTED, supersededError, type Votes } from './Votes';
 
 /** What the masters of one round share. */
@@ -43,8 +44,8 @@ interface ReleaseRound extends Round<ReleaseRequest> {
 const alwaysResend = (): boolean => true;
 
 /**
- * `acquire`, `extend` and `release` cast exactly one vote, and resolve to whether `RedlockEngine` should count it in
- * favour. They settle within `node_timeout`, because `Master.run` does.
+ * `acquire`, `extend` and `release` send a request, which casts exactly one vote when `RedlockEngine` passes it its outcome.
+ * That happens within `node_timeout`, because `Master.run` settles by then.
  */
 export class MasterClient {
   /** Called when the master starts or stops rejecting locks, or rejects them for a different reason. */
@@ -71,12 +72,13 @@ export class MasterClient {
     this.onHealthChange(this.master);
   }
 
-  acquire({ votes, quorumLock, request, args, script, proposal }: AcquireRound): Promise<boolean> {
+  acquire({ votes, quorumLock, request, args, script, proposal }: AcquireRound): VoteRequest {
     const { address } = this.master;
     // An acquire that was resent after the release would run after it, and leave a lock that nobody owns.
     const shouldResend = (): boolean => !quorumLock.isReleased;
-    return this.master.run(script.sha, request.keys.length, args, shouldResend).then(
-      (rawReply) => {
+    return {
+      reply: this.master.run(script.sha, request.keys.length, args, shouldResend),
+      onReply: (rawReply) => {
         const reply = decodeAcquire(address, request, rawReply);
         this.#recordRejection(null);
         if (reply.kind === 'none') {
@@ -89,25 +91,26 @@ export class MasterClient {
         votes.cast(this.index, isGranted ? GRANTED : reply);
         return isGranted;
       },
-      (error: MasterError) => {
+      onFailure: (error) => {
         if (error.mayHaveRun) this.#trackUnconfirmedAcquire(quorumLock, request.ttlMs);
         quorumLock.setState(this.index, 'unknown');
         // 'given-back' means that we chose not to resend, which says nothing about the master's health.
         if (error.kind !== 'given-back') this.#recordRejection(error);
         return this.#abstain(votes, error);
       },
-    );
+    };
   }
 
-  extend({ votes, quorumLock, request, args }: Round<ExtendRequest>): Promise<boolean> {
+  extend({ votes, quorumLock, request, args }: Round<ExtendRequest>): VoteRequest {
     const { address } = this.master;
     // While the lease is valid, a master that still has its token may confirm it even before it is admitted again. This
     // lets a lock survive a restart in which the master kept its data.
     const needsAdmission = !request.isLeaseValid;
     // An extension that was resent after a later one could shorten the TTL on which the lease relies.
     const shouldResend = (): boolean => quorumLock.isLatestExtension(votes);
-    return this.master.run(EXTEND.sha, request.keys.length, args, shouldResend, needsAdmission).then(
-      (rawReply) => {
+    return {
+      reply: this.master.run(EXTEND.sha, request.keys.length, args, shouldResend, needsAdmission),
+      onReply: (rawReply) => {
         const reply = decodeExtend(address, request, rawReply);
         if (reply.kind === 'none') return this.#abstain(votes, reply.error);
         const isGranted = reply.kind === 'granted';
@@ -120,21 +123,21 @@ export class MasterClient {
         votes.cast(this.index, isGranted ? GRANTED : GONE);
         return isGranted;
       },
-      (error: MasterError) => {
+      onFailure: (error) => {
         if (error.kind !== 'given-back') this.#recordRejection(error);
         return this.#abstain(votes, error);
       },
-    );
+    };
   }
 
   /**
    * The release is sent even to a master that never granted the lock, and is tracked if that master does not confirm
    * it. The master may have lost data in the meantime, and received a copy of the lock during its recovery.
    */
-  release({ votes, quorumLock, request, args, only, clients }: ReleaseRound): Promise<boolean> {
+  release({ votes, quorumLock, request, args, only, clients }: ReleaseRound): VoteRequest {
     if (only?.has(this.index) === false) {
       votes.cast(this.index, ABSENT);
-      return Promise.resolve(true);
+      return { reply: Promise.resolve(), onReply: () => true, onFailure: () => true };
     }
     let mayHaveRunBefore = false;
     const shouldResend = (mayHaveRun: boolean): boolean => {
@@ -147,7 +150,7 @@ export class MasterClient {
     };
     const { address } = this.master;
     const keyCount = request.keys.length;
-    return this.master.run(RELEASE.sha, keyCount, args, shouldResend).then((rawReply) => {
+    const onReply = (rawReply: unknown): boolean => {
       const reply = decodeRelease(address, request, rawReply);
       if (!votes.incarnations.areAllCurrent) {
         // A superseded server may confirm a release while its replacement has a copy of the lock. So that confirmation
@@ -164,7 +167,8 @@ export class MasterClient {
       const wasLost = !isReleased && quorumLock.stateOn(this.index) === 'held';
       votes.cast(this.index, isReleased ? GRANTED : wasLost ? GONE : ABSENT);
       return !wasLost;
-    }, onUnconfirmed);
+    };
+    return { reply: this.master.run(RELEASE.sha, keyCount, args, shouldResend), onReply, onFailure: onUnconfirmed };
   }
 
   #voidIfSuperseded(votes: Votes, quorumLock: QuorumLock): void {

@@ -22,9 +22,20 @@
  */
 
 import Redlock from 'redlock';
+import type { MasterError } from '../master/errors';
 
-/** Sends the round's request to the master with this index. Resolves to whether that master votes in favour. */
-export type RequestVote = (index: number) => Promise<boolean>;
+/**
+ * A request on its way to one master. One of the two functions gets its outcome, and returns whether the master votes in
+ * favour. They are not chained to `reply` beforehand, because that would cost each master another promise in every round.
+ */
+export interface VoteRequest {
+  readonly reply: Promise<unknown>;
+  readonly onReply: (reply: unknown) => boolean;
+  readonly onFailure: (error: MasterError) => boolean;
+}
+
+/** Sends the round's request to the master with this index. */
+export type RequestVote = (index: number) => VoteRequest;
 
 /** `for` if a quorum voted in favour. */
 export interface RoundDecision {
@@ -62,17 +73,25 @@ class Client {
     private readonly isMaster: boolean,
   ) {}
 
-  /** A failure counts as a vote against. redlock would turn it into an unhandled rejection, and might never decide the round. */
   vote(requestVote: RequestVote): PendingVote {
     if (!this.isMaster) return Promise.resolve(this.#against);
-    const request = requestVote(this.index);
+    const { reply, onReply, onFailure } = requestVote(this.index);
     return {
       then: (count) =>
-        request.then(
-          (isInFavour) => count(isInFavour ? this.#for : this.#against),
-          () => count(this.#against),
+        reply.then(
+          (value) => count(this.#toVote(onReply, value)),
+          (error: MasterError) => count(this.#toVote(onFailure, error)),
         ),
     };
+  }
+
+  /** An exception counts as a vote against. It would otherwise be an unhandled rejection, and might leave the round undecided. */
+  #toVote<Outcome>(isInFavour: (outcome: Outcome) => boolean, outcome: Outcome): ClientVote {
+    try {
+      return isInFavour(outcome) ? this.#for : this.#against;
+    } catch {
+      return this.#against;
+    }
   }
 }
 

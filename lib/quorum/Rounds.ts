@@ -37,7 +37,7 @@ import {
   type ReleaseResult,
   type Validity,
 } from './QuorumLock';
-import { RedlockEngine, type RoundDecision } from './RedlockEngine';
+import { RedlockEngine, type RoundDecision, type VoteRequest } from './RedlockEngine';
 import { awaitSplitWinner, hasQuorumHolder, MAX_SPLIT_VOTE_ROUNDS, SPLIT_VOTE_TIMEOUT_MS } from './splitVotes';
 import {
   type MasterVote,
@@ -388,7 +388,7 @@ export class Rounds {
   }
 
   /** Runs one round, and resolves as soon as it is decided. */
-  #run(votes: Votes, requestVote: (client: MasterClient) => Promise<boolean>): Promise<RoundDecision> {
+  #run(votes: Votes, requestVote: (client: MasterClient) => VoteRequest): Promise<RoundDecision> {
     this.#timerGuard.check();
     this.#inFlight.begin();
     votes.onComplete = this.#onRoundComplete;

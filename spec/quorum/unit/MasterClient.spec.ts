@@ -8,6 +8,7 @@ import { ACQUIRE_MUTEX } from '../../../lib/protocol/lockKinds';
 import { encodeRelease, RELEASE } from '../../../lib/protocol/release';
 import { MasterClient } from '../../../lib/quorum/MasterClient';
 import { QuorumLock, type MasterLockState } from '../../../lib/quorum/QuorumLock';
+import type { VoteRequest } from '../../../lib/quorum/RedlockEngine';
 import { grantVerdict, releaseVerdict, Votes, type Vote } from '../../../lib/quorum/Votes';
 import { votersAt } from './voters';
 
@@ -15,6 +16,8 @@ const TTL_MS = 1000;
 const ORPHAN = { token: 'token', keys: ['key'] };
 const ACQUIRE_ARGS = ['key', 'token', TTL_MS];
 const RELEASE_ARGS = ['key', 'token'];
+
+const isInFavour = ({ reply, onReply, onFailure }: VoteRequest): Promise<boolean> => reply.then(onReply, onFailure);
 
 describe('MasterClient', () => {
   let scriptCalls: (readonly [string, number, readonly ScriptArgument[]])[];
@@ -55,27 +58,31 @@ describe('MasterClient', () => {
 
   const acquire = (reply: () => Promise<unknown>): Promise<boolean> => {
     const request = { keys: ['key'], token: 'token', ttlMs: TTL_MS, fencingToken: null, queueEntry: null };
-    return clientWith(reply).acquire({
-      votes,
-      quorumLock,
-      request,
-      args: ACQUIRE_ARGS,
-      script: ACQUIRE_MUTEX,
-      proposal: null,
-    });
+    return isInFavour(
+      clientWith(reply).acquire({
+        votes,
+        quorumLock,
+        request,
+        args: ACQUIRE_ARGS,
+        script: ACQUIRE_MUTEX,
+        proposal: null,
+      }),
+    );
   };
   const release = (reply: () => Promise<unknown>): Promise<boolean> => {
     votes = new Votes(votersAt(['m:0', 'm:1']), 2, releaseVerdict);
     const { keys, token, previousTokens } = quorumLock;
     const request = { keys, token, previousTokens, queueEntry: null, queueAction: 'dequeue' as const };
-    return clientWith(reply).release({
-      votes,
-      quorumLock,
-      request,
-      args: [...keys, ...encodeRelease(request)],
-      only: null,
-      clients: [],
-    });
+    return isInFavour(
+      clientWith(reply).release({
+        votes,
+        quorumLock,
+        request,
+        args: [...keys, ...encodeRelease(request)],
+        only: null,
+        clients: [],
+      }),
+    );
   };
   const voteOf = (index: number): Vote | null | undefined => votes.masterVotes[index]?.vote;
   const rejectingWith = (error: MasterError) => (): Promise<never> => Promise.reject(error);
