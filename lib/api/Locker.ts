@@ -17,7 +17,7 @@ import { parseLockKind, checkOptions } from './checkOptions';
 import { reportingFailure } from './failures';
 import { CLOSING, LIFECYCLE, SESSION_FOR_CALL } from './internalMembers';
 import type { Fencing, LeaseFor, LockerOptions, LockKeys, MutexOptions, TryLockerOptions } from './options';
-import { normalizeOptionsArgument, warnOfTrailingSignal } from './optionsArgument';
+import { normalizeOptionsArgument, overrideOptions, warnOfTrailingSignal } from './optionsArgument';
 import type { Session } from './Session';
 import { checkCallback } from './argumentOrder';
 import { checkKeys } from './validation';
@@ -133,7 +133,7 @@ export class Locker<Held extends Lease = Lease> {
     const order = 'a function first, and then optional options: withLock(work, options)';
     checkCallback(this.#defaults.context ?? null, work, order);
     const merged = this.#merge(options, 'withLock');
-    const lease = await this.#withRequest({ ...merged, autoRenew: merged.autoRenew ?? true }, acquire);
+    const lease = await this.#withRequest(overrideOptions(merged, { autoRenew: merged.autoRenew ?? true }), acquire);
     // Not awaited, so that the next frame of an async stack trace is the application's. A DEADLOCK error names it.
     return this.runCallback(lease, () => work(lease as never), merged);
   }
@@ -183,7 +183,7 @@ export class Locker<Held extends Lease = Lease> {
   ): Promise<LeaseFor<F, Held> | null> {
     const merged = this.#merge(options, 'tryAcquire');
     // The default timeout and signal of this object apply only to calls that wait.
-    const lease = await this.#withRequest({ ...merged, timeout: 0, signal: null }, tryAcquire);
+    const lease = await this.#withRequest(overrideOptions(merged, { timeout: 0, signal: null }), tryAcquire);
     return lease as LeaseFor<F, Held> | null;
   }
 
@@ -226,7 +226,7 @@ export class Locker<Held extends Lease = Lease> {
     const options = normalizeOptionsArgument(this.#lock, argument, call);
     checkOptions(options.context ?? this.#defaults.context, options, call);
     const given = Object.entries(options).filter(([, value]) => isPresent(value));
-    return { ...this.#defaults, ...Object.fromEntries(given) };
+    return overrideOptions(this.#defaults, Object.fromEntries(given));
   }
 }
 

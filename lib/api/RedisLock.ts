@@ -25,7 +25,7 @@ import type {
   MutexOptions,
   TryLeaseOptions,
 } from './options';
-import { normalizeOptionsArgument, WARN, warnOfTrailingSignal } from './optionsArgument';
+import { normalizeOptionsArgument, overrideOptions, WARN, warnOfTrailingSignal } from './optionsArgument';
 import { checkArgumentOrder, checkCallback, splitAdoptArguments } from './argumentOrder';
 import { checkHandover, checkKeys, checkReservedNames } from './validation';
 import { acquire, tryAcquire } from './withLock';
@@ -340,7 +340,7 @@ export class RedisLock extends Lock implements ILock {
     checkCallback(context, work);
     const options = normalizeOptionsArgument(this, given ?? {}, 'RedisLock.withLock');
     checkOptions(context, options, 'RedisLock.withLock');
-    const renewed = { ...options, autoRenew: options.autoRenew ?? true };
+    const renewed = overrideOptions(options, { autoRenew: options.autoRenew ?? true });
     // The overloads expose the fencing token only to callers that have asked for one.
     const lease = (await this.acquireLease(context, keys, ttl, renewed)) as FencedLease;
     return runWithLease(context, lease, false, options, work);

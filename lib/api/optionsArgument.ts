@@ -36,6 +36,14 @@ export function normalizeOptionsArgument<Options>(lock: WarningSink, given: Opti
   return Object.fromEntries(found) as Options;
 }
 
+/**
+ * The same as `{ ...options, ...overrides }`. On Node.js 20, a spread that is followed by a new property gives each copy a
+ * hidden class of its own, and creating and reading such a copy was measured to take ten times as long.
+ */
+export function overrideOptions<Options extends object>(options: Options, overrides: NoInfer<Options>): Options {
+  return Object.assign({}, options, overrides);
+}
+
 /** Warns if a signal follows the options of a call. The caller would believe that the call can be cancelled. */
 export function warnOfTrailingSignal(lock: WarningSink, argument: unknown, call: CallWithOptions): void {
   if (argument === undefined || !isAbortSignal(argument)) return;

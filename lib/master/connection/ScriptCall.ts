@@ -17,7 +17,7 @@ interface EncodedCall {
   readonly shaOrSource: string;
   readonly numKeys: number;
   readonly hasProof: boolean;
-  /** The command in RESP, up to but not including the admission proof. */
+  /** The command in RESP, without the admission proof and the final line break. */
   readonly resp: string;
   readonly maskedArgs: string[];
 }
@@ -43,11 +43,11 @@ function encodeCall(
 
   const words = [name, shaOrSource, String(numKeys)];
   for (const arg of args) words.push(String(arg));
-  const header = `*${words.length + (hasProof ? 1 : 0)}\r\n`;
+  const header = `*${words.length + (hasProof ? 1 : 0)}`;
   // Fast path: assume ASCII, in which the length of a word is its size in bytes. Checking that assumption also makes V8
   // flatten the concatenated string once, instead of for each master's write.
   let resp = header;
-  for (const word of words) resp += `$${word.length}\r\n${word}\r\n`;
+  for (const word of words) resp += separator(word.length) + word;
   if (Buffer.byteLength(resp) !== resp.length) resp = header + words.map(bulkString).join('');
 
   // Keep the script, the number of keys, and the keys.
@@ -59,7 +59,15 @@ function encodeCall(
 }
 
 function bulkString(text: string): string {
-  return `$${Buffer.byteLength(text)}\r\n${text}\r\n`;
+  return separator(Buffer.byteLength(text)) + text;
+}
+
+/** Building the separators for each call took a third of the time for encoding it, so those of short words are kept. */
+const SEPARATORS = Array.from({ length: 128 }, (_, size) => `\r\n$${size}\r\n`);
+
+/** The text between one word of a command and the next, which has this size in bytes. */
+function separator(size: number): string {
+  return SEPARATORS[size] ?? `\r\n$${size}\r\n`;
 }
 
 /** @internal Its type belongs to ioredis. */
@@ -91,7 +99,7 @@ export class ScriptCall extends Command {
 
     super(name, [], { replyEncoding: 'utf8' });
     this.args = maskedArgs;
-    this.#resp = proof === null ? resp : resp + bulkString(proof);
+    this.#resp = `${resp}${proof === null ? '' : bulkString(proof)}\r\n`;
     this.#returnsTokens = returnsTokens;
     if (!returnsTokens) return;
     this.promise = this.promise.then((reply: unknown) => {
