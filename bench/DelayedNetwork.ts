@@ -3,6 +3,7 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { forkTypescript } from '../spec/support/typescript';
+import { nextMessage } from './childResult';
 import { type Endpoint, endpointsOf } from './Endpoint';
 
 export interface DelaySettings {
@@ -41,16 +42,4 @@ export class DelayedNetwork {
     this.child.disconnect();
     await exited;
   }
-}
-
-/** Rejects if the child ends without a message, which would otherwise hang the benchmark. */
-export function nextMessage<T>(child: ChildProcess): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const onDisconnect = (): void => reject(new Error('a process of the benchmark has ended without a result'));
-    child.once('disconnect', onDisconnect);
-    child.once('message', (message) => {
-      child.off('disconnect', onDisconnect);
-      resolve(message as T);
-    });
-  });
 }

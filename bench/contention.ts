@@ -3,20 +3,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { nowMs } from '../chaos/clock';
 import type { Master } from '../spec/support/Master';
 import { startMasters } from '../spec/support/masters';
-import type { Comparison } from './chart';
 import { benchHandOver } from './handOver';
-import type { Contended, Side } from './messages';
+import { type Contended, type Side, SIDES } from './messages';
 import { benchRefused } from './refused';
 import { endpointsOf } from './Endpoint';
 import { msPerSection, runSections, sum } from './sections';
 import { commandsSent, sentShares, type SentShares } from './sentCommands';
 import { WorkerProcess } from './WorkerProcess';
 
-const SIDES: readonly Side[] = ['this library', 'redlock alone'];
 const CLIENTS = [2, 8, 32, 64];
 const PROCESSES = [2, 8, 32];
-/** The number of processes shown in the chart. With fewer, the results of `redlock` vary widely between runs. */
-const CHARTED_PROCESSES = 32;
 const WAITERS = [50, 1000];
 const SAMPLE_MS = 500;
 
@@ -35,17 +31,17 @@ interface Result extends Contended {
   readonly commands: number;
 }
 
-export async function benchContention(windowMs: number): Promise<readonly Comparison[]> {
+export async function benchContention(windowMs: number): Promise<void> {
   const masters = await startMasters(3);
   const workers: WorkerProcess[] = [];
   try {
     grow(workers, 2);
     const contention = new Contention(masters, workers, windowMs);
     await contention.sampleCommands();
-    const sections = await contention.sections();
-    const sharedInstance = await contention.sharedInstance();
-    const handOver = await benchHandOver(masters, [workers[0] as WorkerProcess, workers[1] as WorkerProcess]);
-    return [await benchRefused(masters), ...sections, sharedInstance, handOver];
+    await contention.sections();
+    await contention.sharedInstance();
+    await benchHandOver(masters, [workers[0] as WorkerProcess, workers[1] as WorkerProcess]);
+    await benchRefused(masters);
   } finally {
     await Promise.all(workers.map((worker) => worker.stop()));
     await Promise.all(masters.map((master) => master.stop()));
@@ -69,7 +65,7 @@ class Contention {
     }
   }
 
-  async sections(): Promise<readonly Comparison[]> {
+  async sections(): Promise<void> {
     const idleTimerMs = await timerMs();
     console.log(`\n3 masters, all callers compete for one key, ${this.windowMs / 1000} s per case.`);
     console.log(`The work in a critical section is a 1 ms timer, which takes ${idleTimerMs.toFixed(2)} ms on its own.`);
@@ -77,42 +73,32 @@ class Contention {
     console.log('least served client, where 1 is a fair share.');
     console.log(`\n  ${''.padEnd(16)}ms per section   work in ms  commands   refused  least served`);
     for (const clients of CLIENTS) await this.#compare(`${clients} clients in one process`, 1, clients);
-    const comparisons: Comparison[] = [];
-    for (const processes of PROCESSES) {
-      const ms = await this.#compare(`${processes} processes`, processes, 1);
-      const title = `${processes} processes, one key, per section`;
-      if (processes === CHARTED_PROCESSES) comparisons.push({ title, ms });
-    }
-    return comparisons;
+    for (const processes of PROCESSES) await this.#compare(`${processes} processes`, processes, 1);
   }
 
   /** Many callers that share one RedisLock. */
-  async sharedInstance(): Promise<Comparison> {
+  async sharedInstance(): Promise<void> {
     console.log('\n  waiters in one process on one instance, ms per section');
     console.log(`    ${''.padEnd(16)}${WAITERS.map((waiters) => String(waiters).padStart(10)).join('')}     ratio`);
-    const ms = { 'this library': NaN, 'redlock alone': NaN };
     for (const side of SIDES) {
       const timesMs: number[] = [];
       for (const waiters of WAITERS) {
         const result = await this.#contend(side, { processes: 1, clients: 1, waiters, windowMs: this.windowMs });
         timesMs.push(result.msPerSection);
       }
-      ms[side] = timesMs[1] ?? NaN;
       const ratio = (timesMs[1] ?? NaN) / (timesMs[0] ?? NaN);
       console.log(`    ${side.padEnd(16)}${timesMs.map((ms) => figure(ms, 2, 10)).join('')}${figure(ratio, 2, 10)} x`);
     }
-    return { title: `${WAITERS[1]} callers of one process, one key, per section`, ms };
   }
 
-  async #compare(title: string, processes: number, clients: number): Promise<Comparison['ms']> {
+  async #compare(title: string, processes: number, clients: number): Promise<void> {
     grow(this.workers, processes);
     console.log(`  ${title}`);
     const results = new Map<Side, Result>();
     for (const side of SIDES) {
       results.set(side, await this.#contend(side, { processes, clients, waiters: 1, windowMs: this.windowMs }));
     }
-    const msOf = (side: Side): number => results.get(side)?.msPerSection ?? NaN;
-    const base = msOf('redlock alone');
+    const base = results.get('redlock alone')?.msPerSection ?? NaN;
     for (const [side, { msPerSection, workMs, sections, commands, refused }] of results) {
       const total = sum(sections);
       const ratio = figure(msPerSection / base, 2, 6);
@@ -120,7 +106,6 @@ class Contention {
       const share = figure(Math.min(...sections) / (total / sections.length), 2, 14);
       console.log(`    ${side.padEnd(14)}${figure(msPerSection, 2, 8)}${ratio} x${cells.join('')}${share}`);
     }
-    return { 'this library': msOf('this library'), 'redlock alone': base };
   }
 
   async #contend(side: Side, { processes, clients, waiters, windowMs }: Case): Promise<Result> {

@@ -1,11 +1,10 @@
 /** Measures the time from a release in one process until a waiter in another process has the lock. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Master } from '../spec/support/Master';
-import type { Comparison } from './chart';
 import { endpointsOf, type Endpoint } from './Endpoint';
 import { MessageDropProxy } from './MessageDropProxy';
 import { percentile } from './measure';
-import type { Order, Side } from './messages';
+import { type Order, type Side, SIDES } from './messages';
 import type { WorkerProcess } from './WorkerProcess';
 
 const HAND_OVERS = 320;
@@ -23,12 +22,9 @@ export type Pair = readonly [WorkerProcess, WorkerProcess];
 
 let keys = 0;
 
-export async function benchHandOver(masters: readonly Master[], pair: Pair): Promise<Comparison> {
+export async function benchHandOver(masters: readonly Master[], pair: Pair): Promise<void> {
   console.log(`\n  from a release until a waiting process has the lock, ${HAND_OVERS} times`);
-  const ms = {
-    'this library': await measure('this library', masters, pair, 'this library'),
-    'redlock alone': await measure('redlock alone', masters, pair, 'redlock alone'),
-  };
+  for (const side of SIDES) await measure(side, masters, pair, side);
   const proxies = await Promise.all(masters.map((master) => MessageDropProxy.start(master)));
   try {
     await measure('this library', proxies, pair, 'notifications lost');
@@ -37,38 +33,36 @@ export async function benchHandOver(masters: readonly Master[], pair: Pair): Pro
   } finally {
     await Promise.all(proxies.map((proxy) => proxy.close()));
   }
-  return { title: 'From a release until a waiting process has the lock', ms };
 }
 
-/** @returns the median, in ms */
-async function measure(side: Side, masters: readonly Endpoint[], pair: Pair, title: string): Promise<number> {
+async function measure(side: Side, masters: readonly Endpoint[], pair: Pair, title: string): Promise<void> {
   const tookMs = await handOversMs(pair, { side, clients: 1, masters: endpointsOf(masters) });
   const [medianMs, p99] = [percentile(tookMs, 0.5), percentile(tookMs, 0.99)];
   console.log(
     `    ${title.padEnd(20)}median ${medianMs.toFixed(2).padStart(7)} ms, p99 ${p99.toFixed(2).padStart(7)} ms`,
   );
-  return medianMs;
 }
 
 /** @returns the time of each hand-over, in ms */
 export async function handOversMs(
   pair: Pair,
   open: Omit<Extract<Order, { kind: 'open' }>, 'kind'>,
+  count = HAND_OVERS,
 ): Promise<readonly number[]> {
   await Promise.all(pair.map((worker) => worker.order({ kind: 'open', ...open })));
   try {
-    const lanes = Array.from({ length: LANES }, () => handOvers(pair, `bench:hand-over:${(keys += 1)}`));
+    const lanes = Array.from({ length: LANES }, () => handOvers(pair, `bench:hand-over:${(keys += 1)}`, count / LANES));
     return (await Promise.all(lanes)).flat();
   } finally {
     await Promise.all(pair.map((worker) => worker.order({ kind: 'close' })));
   }
 }
 
-async function handOvers(pair: Pair, key: string): Promise<readonly number[]> {
+async function handOvers(pair: Pair, key: string, count: number): Promise<readonly number[]> {
   const tookMs: number[] = [];
   let [holder, waiter] = pair;
   await holder.order({ kind: 'acquire', key, timeoutMs: TIMEOUT_MS });
-  while (tookMs.length < HAND_OVERS / LANES) {
+  while (tookMs.length < count) {
     const waitMs = WAIT_MS.min + Math.random() * (WAIT_MS.max - WAIT_MS.min);
     const [{ requestedMs, heldMs }, releasedMs] = await Promise.all([
       waiter.order({ kind: 'acquire', key, timeoutMs: TIMEOUT_MS }),

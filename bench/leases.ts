@@ -5,11 +5,10 @@ import type { Lease, TryLeaseOptions } from '../lib';
 import type { Master } from '../spec/support/Master';
 import { startMasters } from '../spec/support/masters';
 import { openLock, redlockAlone } from './contenders';
-import { inFlight, interleaved, sequential, type Contender, type Figures } from './measure';
+import { inFlight, interleaved, LANES, sequential, type Contender, type Figures } from './measure';
 import { benchRenewals } from './renewals';
 
 const TTL_MS = 10_000;
-const LANES = 64;
 const BY_KEY = 'by key';
 
 export async function benchLeases(rounds: number): Promise<void> {

@@ -1,7 +1,5 @@
 /** Timing loops and statistics for the benchmark. A "pair" is one acquire followed by its release. */
 import type { Master } from '../spec/support/Master';
-import type { Comparison } from './chart';
-import type { Side } from './messages';
 
 /** One implementation of a lock under measurement. */
 export interface Contender {
@@ -36,6 +34,16 @@ export interface Figures {
   /** The result of each round. */
   readonly rounds: readonly number[];
 }
+
+/** The results of this library and of `redlock` in one run. */
+export interface Comparison {
+  readonly library: number;
+  readonly baseline: number;
+  readonly ratio: number;
+}
+
+/** The number of calls in flight when a rate is measured. */
+export const LANES = 64;
 
 /** How many initial measurements of each contender are discarded. */
 const WARM_UP = 20;
@@ -100,10 +108,9 @@ export function ratioOf({ rounds }: Figures, figures: readonly Figures[], baseli
   return medianRatio(rounds, figures.find(({ name }) => name === baseline)?.rounds ?? []);
 }
 
-/** Extracts the results of the two libraries for the chart, converted to ms. */
-export function compared(title: string, figures: readonly Figures[], msOf: (value: number) => number): Comparison {
-  const msFor = (side: Side): number => msOf(figures.find(({ name }) => name === side)?.value ?? NaN);
-  return { title, ms: { 'this library': msFor('this library'), 'redlock alone': msFor('redlock alone') } };
+/** Takes the figures of this library and of `redlock`, in that order. */
+export function comparisonOf([library, baseline]: readonly Figures[]): Comparison {
+  return { library: library?.value ?? NaN, baseline: baseline?.value ?? NaN, ratio: library?.ratio ?? NaN };
 }
 
 function medianRatio(values: readonly number[], base: readonly number[]): number {

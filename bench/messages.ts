@@ -2,7 +2,10 @@
 import type { Endpoint } from './Endpoint';
 
 /** The library being measured: this one, or the `redlock` package by itself. */
-export type Side = 'this library' | 'redlock alone';
+export const SIDES = ['this library', 'redlock alone'] as const;
+export type Side = (typeof SIDES)[number];
+/** The side to which all ratios refer. */
+export const BASELINE: Side = 'redlock alone';
 
 /** What the benchmark asks a worker to do. Times are on the monotonic clock, which all processes share. */
 export type Order =

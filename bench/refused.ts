@@ -3,10 +3,9 @@ import { Redis } from 'ioredis';
 import Redlock, { ExecutionError } from 'redlock';
 import type { RedisLock } from '../lib';
 import type { Master } from '../spec/support/Master';
-import type { Comparison } from './chart';
 import { bareRefused } from './bareCommands';
 import { openLock } from './contenders';
-import { compared, interleaved, ratioOf, sequential, type Contender } from './measure';
+import { interleaved, ratioOf, sequential, type Contender } from './measure';
 
 const KEY = 'bench:refused';
 const TTL_MS = 60_000;
@@ -14,7 +13,7 @@ const ROUNDS = 30;
 const BARE = 'bare SET NX PX';
 const REDLOCK = 'redlock alone';
 
-export async function benchRefused(masters: readonly Master[]): Promise<Comparison> {
+export async function benchRefused(masters: readonly Master[]): Promise<void> {
   const holder = await holdBusyKey(masters);
   const contenders = await Promise.all([refusedLibrary(masters), refusedRedlock(masters), bareRefused(masters, KEY)]);
   try {
@@ -26,7 +25,6 @@ export async function benchRefused(masters: readonly Master[]): Promise<Comparis
       );
       console.log(`    ${result.name.padEnd(16)}${result.value.toFixed(0).padStart(8)}${ratios.join('')}`);
     }
-    return compared('One attempt on a busy lock', figures, (us) => us / 1000);
   } finally {
     await Promise.all(contenders.map((contender) => contender.close()));
     await holder.close('bench');
