@@ -50,13 +50,13 @@ describe('WriteBatcher', () => {
 
   it('uses larger parts if the lock has several masters', async () => {
     isOnlyMaster = false;
-    send(...'a'.repeat(100));
+    send(...'a'.repeat(20));
     expect(written).to.eql([]);
 
-    send(...'b'.repeat(100));
+    send(...'b'.repeat(20));
     expect(written).to.have.length(1);
     await nextTick();
-    expect(written.join('')).to.equal('a'.repeat(100) + 'b'.repeat(100));
+    expect(written.join('')).to.equal('a'.repeat(20) + 'b'.repeat(20));
   });
 
   it('writes a batch that was left open under fake timers, and then keeps working', async () => {
