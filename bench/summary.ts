@@ -25,7 +25,7 @@ const HAND_OVERS_PER_ROUND = 80;
 /** Adds the result of one run to the row with this title. */
 type RecordRun = (title: string, comparison: Comparison) => void;
 
-/** @param rounds is scaled down for each row, so that a run with the default of 60 takes less than two minutes */
+/** @param rounds is scaled down for each row, so that a run with the default of 60 takes about two minutes */
 export async function benchSummary(runs: number, rounds: number, windowMs: number): Promise<void> {
   console.log(`Node.js ${process.versions.node}, ${cpus().length} cores of ${cpus()[0]?.model}`);
   const rows = new Map<string, readonly Comparison[]>();
@@ -33,7 +33,7 @@ export async function benchSummary(runs: number, rounds: number, windowMs: numbe
   for (let run = 1; run <= runs; run += 1) {
     console.log(`Run ${run} of ${runs}`);
     for (const size of [1, 3]) await measureUncontended(size, rounds, record);
-    await withMasters(3, (masters) => measureContended(endpointsOf(masters), Math.ceil(rounds / 20), windowMs, record));
+    await withMasters(3, (masters) => measureContended(endpointsOf(masters), Math.ceil(rounds / 30), windowMs, record));
   }
   console.log(
     `\nThe median of ${runs} runs, and their range. A ratio is this library's figure divided by redlock's.\n`,
@@ -51,7 +51,7 @@ async function measureUncontended(size: number, rounds: number, record: RecordRu
   const measure = async (masters: readonly Endpoint[], where: string, sequentialPairs: number): Promise<Comparison> => {
     const settings: UncontendedSettings = {
       masters: endpointsOf(masters),
-      rounds: Math.ceil(rounds / 2),
+      rounds: Math.ceil(rounds / 3),
       sequentialPairs,
     };
     const figures = await resultOf<Uncontended>(join(__dirname, 'uncontendedProcess.ts'), settings);
