@@ -65,9 +65,17 @@ Object.defineProperty(ClockCheckingSignal, 'name', { value: 'AbortSignal' });
  * @param isDue whether the signal should have fired by now
  */
 export function abortOnRead(signal: AbortSignal, isDue: () => boolean, fire: () => void): void {
+  // Deno's `abort()` reads `aborted` before it marks the signal, so `fire` would otherwise call itself without end.
+  let isFiring = false;
   const checkClock = (): void => {
     const hasFired = Reflect.get(AbortSignal.prototype, 'aborted', signal);
-    if (!hasFired && isDue() && !isReadByAbortSignalAny(signal)) fire();
+    if (hasFired || isFiring || !isDue() || isReadByAbortSignalAny(signal)) return;
+    isFiring = true;
+    try {
+      fire();
+    } finally {
+      isFiring = false;
+    }
   };
   Object.setPrototypeOf(Object.assign(signal, { [CHECK_CLOCK]: checkClock }), ClockCheckingSignal.prototype);
 }

@@ -8,7 +8,7 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isLockError, RedisLock } from 'pip-services4-redlock-node';
+import { campaign, isLockError, RedisLock } from 'pip-services4-redlock-node';
 
 const LONG_MS = 60_000;
 /** Much shorter than the retry delay, and much longer than any delay on a busy machine. */
@@ -122,6 +122,17 @@ async function checkRecovery(key) {
   assert.equal(await theirs.tryAcquireLock(null, key, LONG_MS), false);
 }
 
+/** The signals of leaders and nested leases override `aborted`, which each runtime's `abort()` treats in its own way. */
+async function checkDerivedSignals(key) {
+  const stop = new AbortController();
+  await campaign(mine.mutex(key), () => stop.abort(), stop.signal);
+
+  const mutex = mine.mutex(key, { timeout: SOON_MS });
+  const outlast = ({ signal }) => until(() => signal.aborted, 'the nested lease is lost');
+  const nested = mutex.withLock((within) => mutex.withLock(outlast, { within }), { maxHold: LEASE_MS });
+  await assert.rejects(nested, { code: 'LOCK_LOST' });
+}
+
 /** These parts of the library are separate files, which the runtime loads on first use. */
 async function checkLazyParts(key) {
   const inMemory = new RedisLock('memory://contract');
@@ -146,6 +157,7 @@ async function main() {
   await step('renew', () => checkRenewal(['contract/a', 'contract/b']));
   await step('fence', () => checkFencing('contract/fenced'));
   await step('hand over', () => checkHandOver('contract/handed'));
+  await step('stop a leader, and lose a nested lease', () => checkDerivedSignals('contract/signals'));
   await step('load on first use', () => checkLazyParts('contract/lazy'));
   await mine.acquireLock(null, 'contract/kept', LONG_MS);
   console.log('  now kill a master');
