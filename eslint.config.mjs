@@ -76,7 +76,7 @@ function importRules(layer, path = `lib/${layer}/`) {
 export default tseslint.config(
   { ignores: ['dist/', 'node_modules/', 'site/'] },
   {
-    files: ['**/*.ts'],
+    files: ['**/*.{ts,mts}'],
     extends: [...tseslint.configs.recommendedTypeChecked],
     languageOptions: { parserOptions: { projectService: true } },
     rules: {
@@ -136,6 +136,11 @@ export default tseslint.config(
     // A function with many paths is hard to audit. Files may be as long as their explanations need.
     files: ['lib/**/*.ts'],
     rules: { complexity: ['error', 15], 'max-depth': ['error', 4] },
+  },
+  {
+    // The compiler requires a decorator to declare its context, even if it does not use it.
+    files: ['examples/recipes/decorator.mts'],
+    rules: { '@typescript-eslint/no-unused-vars': ['error', { argsIgnorePattern: '^_' }] },
   },
   {
     // Chai's assertions are property reads, and specs reach for what types forbid on purpose.

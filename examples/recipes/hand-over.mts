@@ -4,7 +4,7 @@
  * Nobody renews the lock while it is in transit, so the receiver must adopt it before the TTL runs out. Treat the message as a
  * secret, because anyone who has it can release the lock.
  */
-import { RedisLock } from 'pip-services4-redlock-node';
+import { RedisLock, type LeaseHandover } from 'pip-services4-redlock-node';
 
 const sender = new RedisLock('redis://127.0.0.1:6379');
 const lease = await sender.mutex('orders/17').acquire();
@@ -12,7 +12,7 @@ const message = JSON.stringify(lease.handOver());
 await sender.close();
 
 const receiver = new RedisLock('redis://127.0.0.1:6379'); // normally in another process
-const adopted = await receiver.adoptLease(JSON.parse(message), { autoRenew: true });
+const adopted = await receiver.adoptLease(JSON.parse(message) as LeaseHandover, { autoRenew: true });
 console.log(adopted.isValid()); // true
 
 await adopted.release();
