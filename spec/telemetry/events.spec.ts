@@ -57,7 +57,8 @@ describe('The events of a lock, from a healthy run to the loss of the quorum', f
     await lost.extend(LONG).catch(() => {});
     // The timeout lets the attempt be repeated if a round takes longer than this short TTL.
     const gone = await lock.acquireLease(null, 'gone', 60, { timeout: LONG });
-    await until(() => !gone.isValid(), 'the lease has expired');
+    // The lease ends slightly before its keys expire, and a release in between would still find them.
+    await until(async () => (await valuesOn(masters, 'gone')).every((value) => value === null), 'the lock has expired');
     await gone.release();
   }
 
