@@ -122,7 +122,10 @@ async function checkRecovery(key) {
   assert.equal(await theirs.tryAcquireLock(null, key, LONG_MS), false);
 }
 
-/** The signals of leaders and nested leases override `aborted`, which each runtime's `abort()` treats in its own way. */
+/**
+ * The signals of leaders and nested leases abort themselves when `aborted` is read after they are due. Deno's `abort()` reads that
+ * property, so an unguarded signal would overflow the stack there, and no spec on Node.js would notice.
+ */
 async function checkDerivedSignals(key) {
   const stop = new AbortController();
   await campaign(mine.mutex(key), () => stop.abort(), stop.signal);
