@@ -98,7 +98,8 @@ export class MasterSet implements MasterOwner, VotingSet {
     this.masters = endpoints.map((endpoint) => new Master(endpoint, nodeTimeoutMs, this, memoryConnection));
     this.outage = new Outage(this.masters, quorum, (voters) => this.#hasJointQuorum(() => [voters, voters]));
     this.#stateReporter = new StateReporter(observer, keyPrefix, this.outage);
-    this.#dataLosses = new DataLossTracker(this.#toleratedFailures);
+    // Without the restart guard, nothing restores a master's locks, so a lock that only a quorum has is gone after one loss.
+    this.#dataLosses = new DataLossTracker(options.restartGuardMs === 0 ? 0 : this.#toleratedFailures);
     this.#admission = this.#createAdmission();
     this.#stallGuard = new StallGuard(
       this.masters,

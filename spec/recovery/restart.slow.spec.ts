@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
-import { addressesOf, useLocks } from '../support/locks';
+import { addressesOf, GENEROUS_TIMEOUTS, setForeignLock, useLocks, useMasters } from '../support/locks';
+import type { Master } from '../support/Master';
 import { RedisServer } from '../support/RedisServer';
 import { useSlowRecoveries } from '../support/slowRecoveries';
 import { until } from '../support/until';
@@ -71,7 +72,8 @@ describe('A held lock, while each master in turn', function () {
    */
   async function contend(loss: Loss, restartGuardMs: number, count: number): Promise<Attempts> {
     servers = await Promise.all([0, 1, 2].map(() => RedisServer.start({ args: loss.args })));
-    const config = { connections: addressesOf(servers), options: { restart_guard: restartGuardMs } };
+    const options = { ...GENEROUS_TIMEOUTS, restart_guard: restartGuardMs };
+    const config = { connections: addressesOf(servers), options };
     const [holder, observer] = [await locks.open(config), await locks.open(config)];
     await processes[0]?.open(2, config);
     await Promise.all(servers.map(loss.prepare));
@@ -120,6 +122,21 @@ describe('A held lock, while each master in turn', function () {
       });
     });
   }
+});
+
+describe('A lock that only a quorum has granted, without the restart guard', () => {
+  const masters = useMasters(3);
+  const open = useLocks().opener(masters, { ...GENEROUS_TIMEOUTS, restart_guard: 0 });
+
+  it('is reported as lost when one master of that quorum restarts empty', async () => {
+    const [first, , last] = masters as readonly [Master, Master, Master];
+    const lock = await open();
+    await setForeignLock(last, 'key');
+    const { signal } = await lock.acquireLease('123', 'key', TTL_MS);
+    await first.restartEmpty();
+    await until(() => signal.aborted, 'the holder is told');
+    expect(signal.reason).to.include({ code: 'LOCK_LOST' });
+  });
 });
 
 async function attemptWith(lock: RedisLock, attempts: number): Promise<Attempts> {

@@ -4,7 +4,8 @@ import type { Master } from '../../master/Master';
 
 /**
  * A holder normally learns of a lost lock at its next renewal, which may be far away or may never come. This tracker
- * tells the session when to verify its leases sooner.
+ * tells the session when to verify its leases sooner. A verification that too few masters answer in time is not repeated, so
+ * the holder then finds out at the next data loss or renewal.
  */
 export class DataLossTracker {
   /** Each master's `dataIdentity` at its last admission. */
@@ -12,7 +13,7 @@ export class DataLossTracker {
   /** The masters that have lost data since the leases were last verified. */
   readonly #mastersWithLoss = new Set<Master>();
 
-  /** @param toleratedLosses how many masters can lose a lock while a quorum still has it */
+  /** @param toleratedLosses how many masters can lose their data without putting a held lock at risk */
   constructor(private readonly toleratedLosses: number) {}
 
   /** Records that a master is admitted, and returns whether held locks should be verified now. */
