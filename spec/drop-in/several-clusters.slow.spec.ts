@@ -3,11 +3,13 @@ import { Cluster } from 'ioredis';
 import OldRedlock from 'redlock';
 import Redlock, { ExecutionError } from '../../lib/redlock';
 import { RedisCluster } from '../support/cluster/RedisCluster';
+import { GENEROUS_TIMEOUTS } from '../support/locks';
 
 /** Longer than any test, and within the default restart guard. */
 const LONG = 60_000;
 const ONCE = { retryCount: 0 };
-const options = { logger: { warn: () => {} } };
+const logger = { warn: () => {} };
+const options = { ...GENEROUS_TIMEOUTS, logger };
 
 /** Resolves to whether the call succeeded. Any error but an `ExecutionError` fails the test. */
 const succeeds = (call: Promise<unknown>): Promise<boolean> =>
@@ -84,18 +86,17 @@ describe('Redlock on three Redis Clusters', () => {
   });
 
   it('works while one cluster hangs, and fails while two do', async () => {
-    await newHost.acquire(['warm-up'], LONG);
+    const host = new Redlock(clients, { options: { logger } });
+    await host.acquire(['warm-up'], LONG);
     const [first, second] = clusters;
     const signalAll = (cluster: RedisCluster | undefined, action: 'pause' | 'resume'): Promise<unknown> =>
       Promise.all((cluster?.nodes ?? []).map(({ server }) => server[action]()));
     try {
       await signalAll(first, 'pause');
-      await (await (await newHost.acquire(['e'], LONG)).extend(LONG)).release();
+      await (await (await host.acquire(['e'], LONG)).extend(LONG)).release();
       await signalAll(second, 'pause');
 
-      expect(await newHost.acquire(['e'], LONG, ONCE).catch((error: unknown) => error)).to.be.instanceOf(
-        ExecutionError,
-      );
+      expect(await host.acquire(['e'], LONG, ONCE).catch((error: unknown) => error)).to.be.instanceOf(ExecutionError);
     } finally {
       await Promise.all([signalAll(first, 'resume'), signalAll(second, 'resume')]);
     }

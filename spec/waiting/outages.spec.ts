@@ -29,8 +29,9 @@ describe('When one of three masters', () => {
   ] as const) {
     for (const index of [0, 2]) {
       it(`${fault} (the ${index === 0 ? 'first' : 'last'} one), a waiter still gets the lock when it is released`, async () => {
-        // Use a short node_timeout, because `close` waits for a hung master.
-        const config = { connections: addressesOf(masters), options: { ...NO_POLLING, node_timeout: 500 } };
+        // A hung master needs a short node_timeout, because `close` waits for it.
+        const options = fault === 'hangs' ? { ...NO_POLLING, node_timeout: 500 } : NO_POLLING;
+        const config = { connections: addressesOf(masters), options };
         const [holder, waiter] = [await locks.open(config), await locks.open(config)];
         await acquireEverywhere(holder, masters);
         const acquired = inBackground(waiter.acquireLock('123', 'key', LONG, LONG));
