@@ -98,7 +98,8 @@ export class MasterSet implements MasterOwner, VotingSet {
     this.masters = endpoints.map((endpoint) => new Master(endpoint, nodeTimeoutMs, this, memoryConnection));
     this.outage = new Outage(this.masters, quorum, (voters) => this.#hasJointQuorum(() => [voters, voters]));
     this.#stateReporter = new StateReporter(observer, keyPrefix, this.outage);
-    // Without the restart guard, nothing restores a master's locks, so a lock that only a quorum has is gone after one loss.
+    // Without the restart guard, nothing restores the locks of a master that restarts empty. A lock that two of three
+    // masters granted is then gone after one restart, and its holder would not be told until its next renewal.
     this.#dataLosses = new DataLossTracker(options.restartGuardMs === 0 ? 0 : this.#toleratedFailures);
     this.#admission = this.#createAdmission();
     this.#stallGuard = new StallGuard(

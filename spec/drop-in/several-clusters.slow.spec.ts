@@ -86,6 +86,7 @@ describe('Redlock on three Redis Clusters', () => {
   });
 
   it('works while one cluster hangs, and fails while two do', async () => {
+    // This instance has the default timeouts. With those of `newHost`, a call would wait 30 s for a hung cluster.
     const host = new Redlock(clients, { options: { logger } });
     await host.acquire(['warm-up'], LONG);
     const [first, second] = clusters;

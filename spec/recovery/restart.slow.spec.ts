@@ -124,11 +124,11 @@ describe('A held lock, while each master in turn', function () {
   }
 });
 
-describe('A lock that only a quorum has granted, without the restart guard', () => {
+describe('A lock that two of three masters have granted, without the restart guard', () => {
   const masters = useMasters(3);
   const open = useLocks().opener(masters, { ...GENEROUS_TIMEOUTS, restart_guard: 0 });
 
-  it('is reported as lost when one master of that quorum restarts empty', async () => {
+  it('is reported as lost when one of the two restarts empty', async () => {
     const [first, , last] = masters as readonly [Master, Master, Master];
     const lock = await open();
     await setForeignLock(last, 'key');

@@ -29,7 +29,8 @@ describe('When one of three masters', () => {
   ] as const) {
     for (const index of [0, 2]) {
       it(`${fault} (the ${index === 0 ? 'first' : 'last'} one), a waiter still gets the lock when it is released`, async () => {
-        // A hung master needs a short node_timeout, because `close` waits for it.
+        // `close` waits for a hung master until node_timeout. The other cases keep the long timeout, so that a healthy
+        // master on a busy machine does not lose its vote.
         const options = fault === 'hangs' ? { ...NO_POLLING, node_timeout: 500 } : NO_POLLING;
         const config = { connections: addressesOf(masters), options };
         const [holder, waiter] = [await locks.open(config), await locks.open(config)];

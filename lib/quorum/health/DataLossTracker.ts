@@ -4,8 +4,8 @@ import type { Master } from '../../master/Master';
 
 /**
  * A holder normally learns of a lost lock at its next renewal, which may be far away or may never come. This tracker
- * tells the session when to verify its leases sooner. A verification that too few masters answer in time is not repeated, so
- * the holder then finds out at the next data loss or renewal.
+ * tells the session when to verify its leases sooner. This is best effort: if too few masters reply in time, the
+ * verification is not repeated, and the holder may not find out before that renewal.
  */
 export class DataLossTracker {
   /** Each master's `dataIdentity` at its last admission. */
