@@ -1,4 +1,5 @@
 import { ADMISSION_MUTANTS } from './lists/admission';
+import { CONNECTION_MUTANTS } from './lists/connections';
 import { FENCING_MUTANTS } from './lists/fencing';
 import { JOB_MUTANTS } from './lists/jobs';
 import { MEMBERSHIP_MUTANTS } from './lists/memberships';
@@ -11,4 +12,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...JOB_MUTANTS,
   ...ADMISSION_MUTANTS,
   ...MEMBERSHIP_MUTANTS,
+  ...CONNECTION_MUTANTS,
 ];

@@ -39,3 +39,30 @@ describe('After a long stall in which a connection has died, acquires', () => {
     expect(guard.isUpToDate()).to.equal(true);
   });
 });
+
+describe('After a long stall, acquires on several masters', () => {
+  let time: SinonFakeTimers;
+  beforeEach(() => (time = useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] })));
+  afterEach(() => time.restore());
+
+  it('count only once the last master has replied, since it may be the only one that knows of another membership', () => {
+    const masters = [0, 1, 2].map(() => {
+      const master = {
+        state: { kind: 'ready' } as MasterState,
+        revokeAdmission: (error: MasterError): void => void (master.state = nonVotingState(error, true)),
+      };
+      return master;
+    });
+    let hasStalled = true;
+    const guard = new StallGuard(masters as Master[], TIMEOUT_MS, () => hasStalled);
+    guard.detectStall();
+    hasStalled = false;
+
+    const verdicts = masters.map((master) => {
+      master.state = { kind: 'ready' };
+      return guard.isUpToDate();
+    });
+
+    expect(verdicts).to.eql([false, false, true]);
+  });
+});

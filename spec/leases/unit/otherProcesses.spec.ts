@@ -8,19 +8,27 @@ describe('A lock that another process acts on', () => {
   const masters = useVirtualMasters();
   const holders = (): readonly boolean[] => masters.all.map((server) => hasKey(server, 'key'));
 
-  it('is not repaired on a master where it was released by force', async () => {
+  /** Lets the holder's extension overtake a forced release on the first two masters. Returns which masters end up with the lock. */
+  async function extendDuringForcedRelease(isOnLastMaster: boolean): Promise<readonly boolean[]> {
     const [holder, operator] = [await masters.open(), await masters.open()];
     const lease = await masters.run(holder.acquireLease(null, 'key', GUARD_MS, { autoRenew: false }));
     await masters.advanceUntil(() => !holders().includes(false));
+    if (!isOnLastMaster) masters.all[2].keyspace.delete('key');
     const unreached = masters.all.slice(0, 2).map(({ keyspace }) => ({ keyspace, data: keyspace.snapshot() }));
     await masters.run(operator.forceRelease(null, 'key'));
     await masters.advanceUntil(() => !holders().includes(true));
-    // The holder's extension has overtaken the forced release on two masters.
     for (const { keyspace, data } of unreached) keyspace.restore(data);
     await masters.run(lease.extend(GUARD_MS));
     await masters.advance(SETTLING_MS);
+    return holders();
+  }
 
-    expect(holders()).to.eql([true, true, false]);
+  it('is not repaired on a master where it was released by force', async () => {
+    expect(await extendDuringForcedRelease(true)).to.eql([true, true, false]);
+  });
+
+  it('is not repaired on a master where the forced release found nothing to delete', async () => {
+    expect(await extendDuringForcedRelease(false)).to.eql([true, true, false]);
   });
 
   it('stays when the lease of the drop-in class expires, because it may have been extended by its value', async () => {

@@ -474,4 +474,20 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     spec: 'spec/recovery/unit/steps.spec.ts',
     title: 'that withdraws the promise of options.durable',
   },
+  {
+    bug: 'a copy takes the key prefix for a pattern',
+    file: 'lib/admission/LockCopier.ts',
+    text: 'escapeGlob(scope.keyPrefix)',
+    replacement: 'scope.keyPrefix',
+    spec: 'spec/recovery/prefix-patterns.spec.ts',
+    title: 'includes the locks of a prefix that looks like a pattern',
+  },
+  {
+    bug: 'pages without locks do not renew the copy claim',
+    file: 'lib/admission/LockCopier.ts',
+    text: ' && performance.now() - lastWriteMs < CLAIM_RENEWAL_INTERVAL_MS',
+    replacement: '',
+    spec: 'spec/recovery/unit/copyClaim.spec.ts',
+    title: 'stays with one process during a long scan',
+  },
 ];

@@ -82,4 +82,20 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     spec: 'spec/recovery/idle-masters.slow.spec.ts',
     title: 'copy from large sources if the first attempt is recent',
   },
+  {
+    bug: "a job's own NO_QUORUM repeats the job",
+    file: 'lib/recipes/RunOnce.ts',
+    text: 'marker.isClaimed || ',
+    replacement: '',
+    spec: 'spec/jobs/unit/RunOnce.spec.ts',
+    title: 'does not repeat a job whose own call fails',
+  },
+  {
+    bug: 'a leftover from before an outage counts as the holder of a job',
+    file: 'lib/recipes/RunOnce.ts',
+    text: 'knownIds.clear();',
+    replacement: '',
+    spec: 'spec/jobs/unit/RunOnce.spec.ts',
+    title: 'does not skip it if another outage came between',
+  },
 ];

@@ -1,0 +1,57 @@
+import { expect } from 'chai';
+import { ConnectionException } from 'pip-services4-commons-node';
+import { oncePer } from '../../../lib';
+import { RunOnce } from '../../../lib/recipes/RunOnce';
+import { GUARD_MS, useVirtualMasters } from '../../support/virtualMasters';
+
+const PERIOD_MS = 3 * GUARD_MS;
+
+const noQuorumError = (): Error => new ConnectionException(null, 'NO_QUORUM', 'Too few masters can vote');
+
+describe('The loop around a job', () => {
+  const masters = useVirtualMasters();
+
+  for (const retry of [false, true]) {
+    it(`does not repeat a job whose own call fails with NO_QUORUM (retry: ${retry})`, async () => {
+      const lock = await masters.open();
+      const failure = noQuorumError();
+      let runCount = 0;
+      const job = (): void => {
+        runCount += 1;
+        if (runCount === 1) throw failure;
+      };
+      const running = oncePer(lock.mutex('job', { ttl: GUARD_MS }), PERIOD_MS, job, { retry });
+
+      expect(await masters.run(running.catch((error: unknown) => error))).to.equal(failure);
+      expect(runCount).to.equal(1);
+    });
+  }
+
+  describe('after an outage', () => {
+    /** Lets each try find the masters in the next of these states. Resolves to 'ran', or to the error code. */
+    async function tryIn(...states: ('outage' | 'held' | 'free')[]): Promise<unknown> {
+      const once = new RunOnce((await masters.open()).mutex('job', { ttl: GUARD_MS }), PERIOD_MS, false);
+      const tryOnce = async (): Promise<string> => {
+        const state = states.shift();
+        if (state === 'outage') throw noQuorumError();
+        for (const { keyspace } of masters.all) {
+          if (state === 'held') keyspace.set('job', 'theirs', Date.now() + GUARD_MS);
+          else keyspace.delete('job');
+        }
+        return once.job.withLock(() => 'ran', { timeout: 0 });
+      };
+      return masters.run(
+        once.run(tryOnce).catch(({ code }: { readonly code: string }) => code),
+        GUARD_MS,
+      );
+    }
+
+    it('skips the job for a holder that outlasts a pause', async () => {
+      expect(await tryIn('outage', 'held', 'held', 'free')).to.equal('LOCK_TIMEOUT');
+    });
+
+    it('does not skip it if another outage came between, in which a leftover could not be deleted', async () => {
+      expect(await tryIn('outage', 'held', 'outage', 'held', 'free')).to.equal('ran');
+    });
+  });
+});

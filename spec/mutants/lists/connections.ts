@@ -1,0 +1,37 @@
+import type { Mutant } from '../Mutant';
+
+/** Bugs in the handling of one master, and of a stall of this process. */
+export const CONNECTION_MUTANTS: readonly Mutant[] = [
+  {
+    bug: 'discovery switches the database of a server under its locks',
+    file: 'lib/master/connection/Connection.ts',
+    text: 'hasMoved ? endpoint : { ...endpoint, db: this.endpoint.db }',
+    replacement: 'endpoint',
+    spec: 'spec/connections/new-endpoint.spec.ts',
+    title: 'keeps its database on the same server',
+  },
+  {
+    bug: 'a script is sent again while its first copy can still arrive',
+    file: 'lib/master/Master.ts',
+    text: '!this.#handshake.isClientKillDenied && ',
+    replacement: '',
+    spec: 'spec/connections/unit/resends.spec.ts',
+    title: 'is not sent again if CLIENT KILL is denied',
+  },
+  {
+    bug: 'an orphan is forgotten although a recovery may copy it back',
+    file: 'lib/master/OrphanCleaner.ts',
+    text: "if (typeof reply !== 'number') throw",
+    replacement: "this.orphans.markDeleted(orphan); if (typeof reply !== 'number') throw",
+    spec: 'spec/quorum/unit/OrphanCleaner.spec.ts',
+    title: 'is deleted again after the recovery',
+  },
+  {
+    bug: 'after a stall, acquires count before all masters have replied',
+    file: 'lib/quorum/StallGuard.ts',
+    text: 'this.masters.some(isAwaited)',
+    replacement: 'this.masters.every(isAwaited)',
+    spec: 'spec/connections/unit/StallGuard.spec.ts',
+    title: 'count only once the last master has replied',
+  },
+];
