@@ -1,6 +1,12 @@
 import { expect } from 'chai';
-import { decideAdmission, hasKeptFencingCounter } from '../../../lib/admission/admissionRules';
+import {
+  afterCopy,
+  decideAdmission,
+  hasKeptFencingCounter,
+  selectLocksToKeep,
+} from '../../../lib/admission/admissionRules';
 import type { MasterView } from '../../../lib/admission/membership';
+import { RUN_MARKER_SUFFIX } from '../../../lib/protocol/constants';
 import { buildView, OTHER, ownMembership, type ViewOptions } from './guardStates';
 
 /** Whether a process that has just started with these members admits the candidate without a copy. */
@@ -55,9 +61,47 @@ describe('A bootstrap', () => {
     expect(decideAdmission(ownMembership('ADE'), shared, peers, false).kind).to.equal('await-membership-expiry');
   });
 
+  it('makes the other of two masters a founder too, unless an overlapping membership lists it', () => {
+    const decide = (members: string): unknown =>
+      decideAdmission(
+        ownMembership('AB'),
+        buildView('B'),
+        [buildView('A', { memberships: members === '' ? {} : { [OTHER]: members }, hasOutlivedGuard: true })],
+        false,
+      );
+
+    expect(decide('')).to.eql({ kind: 'admit', founders: [afterCopy('B'), 'A'] });
+    expect(decide('ABC')).to.eql({ kind: 'copy-locks' });
+    expect(isFounder('AB', ...viewsOf('AB'))).to.equal(false);
+  });
+
   it('does not trust the fencing counter of a founder that has restarted', () => {
     const founders = [buildView('A', { hasServed: true }), buildView('A', { hasRunForGuard: true })];
 
     expect(founders.map(hasKeptFencingCounter)).to.eql([true, false]);
+  });
+});
+
+describe('A master that lacks no live lock', () => {
+  const LOCKS = { marker: 1_000, short: 60_000, long: 60_001 };
+  const keptFrom = (members: string, peer: ViewOptions): readonly string[] => {
+    const isKept = selectLocksToKeep(ownMembership(members), buildView('A', peer));
+    return Object.entries(LOCKS).flatMap(([name, ttlMs]) => {
+      return isKept({ key: name === 'marker' ? `job${RUN_MARKER_SUFFIX}` : name, token: '', ttlMs }) ? [name] : [];
+    });
+  };
+  const FIRST_RECORD = { guardState: { origin: 'pristine' } } as const;
+
+  it('copies only the run markers of a single master', () => {
+    expect(keptFrom('AB', FIRST_RECORD)).to.eql(['marker']);
+  });
+
+  it('also copies the locks that outlive the guard if the other of two masters has a history', () => {
+    expect(keptFrom('AB', { ...FIRST_RECORD, hasOutlivedGuard: true })).to.eql(['marker', 'long']);
+    expect(keptFrom('AB', { guardState: { origin: 'data-loss' } })).to.eql(['marker', 'long']);
+  });
+
+  it('copies all locks if some quorum can do without the peer', () => {
+    expect(keptFrom('ABC', FIRST_RECORD)).to.eql(['marker', 'short', 'long']);
   });
 });
