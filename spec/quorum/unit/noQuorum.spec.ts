@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import { MasterError, type MasterErrorKind } from '../../../lib/master/errors';
 import type { MasterState } from '../../../lib/master/MasterState';
-import { describeVote, noQuorumError } from '../../../lib/quorum/noQuorum';
+import { describeVote, explainNoQuorum, noQuorumError, toMasterReport } from '../../../lib/quorum/noQuorum';
+import { GRANTED } from '../../../lib/quorum/Votes';
 
 describe('The cause of a NO_QUORUM error', () => {
   const causeOf = (...kinds: readonly MasterErrorKind[]): unknown => {
@@ -21,6 +22,18 @@ describe('The cause of a NO_QUORUM error', () => {
 
   it('is "unadmitted" if no master has any other error', () => {
     expect(causeOf('unadmitted', 'unadmitted')).to.have.property('kind', 'unadmitted');
+  });
+});
+
+describe('The count of voters in a NO_QUORUM error', () => {
+  const countWith = (quorum: number): string | undefined => {
+    const masters = [GRANTED, null].map((vote) => toMasterReport({ address: 'm', vote }));
+    return explainNoQuorum({ quorum, masters: [], labelOf: String }, masters).split('. ')[0];
+  };
+
+  it('comes with a reason if it reaches the quorum, and only then', () => {
+    expect(countWith(2)).to.include('at most 2 of 2 masters could vote, but too few had replied');
+    expect(countWith(3)).to.equal('at most 2 of 2 masters could vote, and the quorum is 3');
   });
 });
 
