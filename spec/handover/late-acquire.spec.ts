@@ -1,5 +1,7 @@
 import { expect } from 'chai';
+import { createSandbox } from 'sinon';
 import type { LeaseHandover, RedisLock } from '../../lib';
+import { MasterClient } from '../../lib/quorum/MasterClient';
 import { addressesOf, existsOnAll, existsOnNone, LONG, valuesOn } from '../support/locks';
 import { useLocks, useMasters, useProxies } from '../support/locks';
 import { until } from '../support/until';
@@ -9,6 +11,8 @@ import { until } from '../support/until';
  * already have released the lock.
  */
 describe('A lock that was handed over while one master was slow for the first holder', () => {
+  const sandbox = createSandbox();
+  afterEach(() => sandbox.restore());
   const locks = useLocks();
   const masters = useMasters(3);
   const proxies = useProxies(masters);
@@ -67,6 +71,48 @@ describe('A lock that was handed over while one master was slow for the first ho
     await reconnectThird();
 
     await until(isNowhere, 'no master has the lock', 10_000);
+  });
+
+  it('stays on that master if its grant arrives after the hand-over, and so survives the failure of another', async () => {
+    proxies[2]?.hold('up');
+    const handed = (await first.acquireLease('123', 'key', LONG)).handOver();
+    proxies[2]?.pass();
+    // After the close, every master has run the commands that were in flight.
+    await first.close('123');
+    expect(await valuesOn(masters, 'key')).to.eql([handed.token, handed.token, handed.token]);
+    await masters[0]?.kill();
+
+    expect((await next.adoptLease('123', handed)).isValid()).to.equal(true);
+  });
+
+  it('stays on that master if another fails before that grant arrives', async () => {
+    proxies[2]?.hold('up');
+    const handed = (await first.acquireLease('123', 'key', LONG)).handOver();
+    await masters[0]?.kill();
+    proxies[2]?.pass();
+    await first.close('123');
+
+    expect((await next.adoptLease('123', handed)).isValid()).to.equal(true);
+  });
+
+  it('stays on that master if a repair arrives after the hand-over, although the acquire was lost', async () => {
+    proxies[2]?.drop();
+    const lease = await first.acquireLease('123', 'key', LONG);
+    await disconnectThird();
+    await reconnectThird();
+    const repair = sandbox.stub(MasterClient.prototype, 'repair');
+    const handing = new Promise<LeaseHandover>((resolve) => {
+      repair.callsFake(function (this: MasterClient, ...args) {
+        repair.wrappedMethod.apply(this, args);
+        resolve(lease.handOver());
+      });
+    });
+    // The hand-over may come before this call has returned, which then throws NOT_HELD.
+    await lease.extend(LONG).catch(() => {});
+    const { token } = await handing;
+    await first.close('123');
+
+    expect(await valuesOn(masters, 'key')).to.eql([token, token, token]);
   });
 
   it('stays on the masters that are known to have it', async () => {
