@@ -1,8 +1,10 @@
 import { expect } from 'chai';
+import { stub } from 'sinon';
 import type { Master } from '../../../lib/master/Master';
 import { ROUND_LIMIT_MS } from '../../../lib/protocol/constants';
 import type { AttemptResult, ExtendResult } from '../../../lib/quorum/QuorumLock';
 import { Rounds } from '../../../lib/quorum/Rounds';
+import { SPLIT_VOTE_TIMEOUT_MS } from '../../../lib/quorum/splitVotes';
 import { nextTick } from '../../support/fakeTimers';
 import { FakeMaster } from './FakeMaster';
 
@@ -38,10 +40,10 @@ describe('A slow round', () => {
   const acquire = (key: string): Promise<AttemptResult> => rounds.acquire([key], LONG_TTL_MS, null);
 
   /** Acquires a lock, and returns a function that extends it. */
-  async function hold(key: string): Promise<(ttlMs: number) => Promise<ExtendResult>> {
+  async function hold(key: string): Promise<(ttlMs: number, isValid?: () => boolean) => Promise<ExtendResult>> {
     const attempt = await delay(0, [], () => acquire(key));
     if (attempt.kind !== 'granted') expect.fail(`the result was ${attempt.kind}`);
-    return (ttlMs) => rounds.extend(attempt.quorumLock, ttlMs, true);
+    return (ttlMs, isValid = () => true) => rounds.extend(attempt.quorumLock, ttlMs, isValid);
   }
 
   it('grants no lock from the round limit on, although most of the TTL is left', async () => {
@@ -51,12 +53,44 @@ describe('A slow round', () => {
     expect([inTime.kind, late.kind]).to.eql(['granted', 'no-quorum']);
   });
 
+  describe('that ends in a split vote which the caller wins', () => {
+    /** Returns how many acquires the attempt has sent, if the rival steps back after the first. */
+    async function countRounds(firstRoundMs: number): Promise<number> {
+      const [granting, contended, dead] = masters;
+      dead.state = 'unavailable';
+      // The holder id "z" sorts after every hexadecimal id, so the caller wins.
+      stub(contended, 'run').callThrough().onFirstCall().resolves(['taken', 500, -1, 'z']);
+      await (
+        await delay(firstRoundMs, [granting], async () => ({ attempt: acquire('key') }))
+      ).attempt;
+      return granting.commands.filter((command) => command === 'acquire').length;
+    }
+
+    it('is followed by another, because the time for that counts from the refusal', async () => {
+      expect(await countRounds(2 * SPLIT_VOTE_TIMEOUT_MS)).to.equal(2);
+    });
+
+    it('is not followed by another that could not end within the round limit', async () => {
+      expect(await countRounds(ROUND_LIMIT_MS / 2)).to.equal(1);
+    });
+  });
+
   it('extends no lock from the round limit on', async () => {
     const extend = await hold('key');
     const inTime = await delay(ROUND_LIMIT_MS - 1, masters, () => extend(LONG_TTL_MS));
-    const late = await delay(ROUND_LIMIT_MS, masters, () => extend(LONG_TTL_MS));
+    // The lease ends during the round, which is therefore not repeated.
+    const endMs = nowMs + 1;
+    const late = await delay(ROUND_LIMIT_MS, masters, () => extend(LONG_TTL_MS, () => nowMs < endMs));
 
     expect([inTime.kind, late.kind]).to.eql(['extended', 'no-quorum']);
+  });
+
+  it('is repeated for the extension of a valid lease, whose new validity counts from the second round', async () => {
+    const extend = await hold('key');
+    const result = await delay(ROUND_LIMIT_MS, masters, () => extend(LONG_TTL_MS));
+
+    expect(result.kind === 'extended' && result.validity.stopwatch.elapsedMs()).to.equal(0);
+    expect(masters[0].commands).to.eql(['acquire', 'extend', 'extend']);
   });
 
   it('extends no lock if the new validity has run out', async () => {
