@@ -31,6 +31,29 @@ describe('Deadlines', () => {
     expect(await expirations()).to.equal(1);
   });
 
+  it("allow a client's longer connect timeout for each step of opening the socket, but not for the next command", async () => {
+    deadlines.onConnecting(10 * TIMEOUT_MS);
+    time.tick(9 * TIMEOUT_MS);
+    deadlines.restartSince(-Infinity);
+    time.tick(2 * TIMEOUT_MS);
+    expect(await expirations()).to.equal(0);
+
+    deadlines.onReply();
+    deadlines.onSent();
+    time.tick(TIMEOUT_MS);
+    expect(await expirations()).to.equal(1);
+  });
+
+  it('do not expire if a step of connecting has succeeded during a stall', async () => {
+    deadlines.onConnecting(0);
+    time.tick(TIMEOUT_MS);
+    deadlines.restartSince(-Infinity);
+    expect(await expirations()).to.equal(0);
+
+    time.tick(TIMEOUT_MS);
+    expect(await expirations()).to.equal(1);
+  });
+
   it('read the socket once more before they expire, since the reply may have arrived during a stall', async () => {
     deadlines.onSent();
     time.tick(TIMEOUT_MS);

@@ -1,0 +1,74 @@
+import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { expect } from 'chai';
+import { Redis } from 'ioredis';
+import { RedisLock } from '../../lib';
+import { blockEventLoop } from '../support/block';
+import { RedisCluster } from '../support/cluster/RedisCluster';
+import { freePort } from '../support/freePort';
+import { useLocks } from '../support/locks';
+import { RedisServer } from '../support/RedisServer';
+import { SentinelServer } from '../support/SentinelServer';
+
+const SLICE_MS = 150;
+const OPTIONS = { node_timeout: 100, connect_timeout: 30_000, restart_guard: 0 };
+
+const pathOf = (file: string): string => join(__dirname, '../tls/certificates', file);
+const TLS_SETTINGS = [
+  `tls-cert-file ${pathOf('server.crt')}`,
+  `tls-key-file ${pathOf('server.key')}`,
+  `tls-ca-cert-file ${pathOf('authority.crt')}`,
+  'tls-auth-clients no',
+];
+
+/** Opens the lock while each turn of the event loop takes longer than `node_timeout`. */
+async function openWhileBusy(lock: RedisLock): Promise<void> {
+  let isBusy = true;
+  const work = async (): Promise<void> => {
+    for (await nextTurn(); isBusy; await nextTurn()) blockEventLoop(SLICE_MS);
+  };
+  await Promise.all([lock.open().finally(() => (isBusy = false)), work()]);
+}
+
+describe('A process that works in slices longer than node_timeout', () => {
+  const locks = useLocks();
+  const cleanups: (() => unknown)[] = [];
+  afterEach(async () => {
+    for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
+  });
+  async function started<T extends { stop(): Promise<void> }>(starting: Promise<T>): Promise<T> {
+    const server = await starting;
+    cleanups.push(() => server.stop());
+    return server;
+  }
+
+  it('finds a master through a Sentinel that needs TLS and a password', async () => {
+    const [masterPort, port] = [await freePort(), await freePort()];
+    const args = [`tls-port ${masterPort}`, ...TLS_SETTINGS].flatMap((line) => `--${line}`.split(/ (.*)/, 2));
+    await started(RedisServer.start({ args }));
+    const settings = [`tls-port ${port}`, 'tls-replication yes', 'requirepass secret', ...TLS_SETTINGS];
+    await started(SentinelServer.start([{ name: 'locks', port: masterPort, quorum: 1 }], settings));
+    const group = { sentinels: [`127.0.0.1:${port}`], master_name: 'locks', sentinel_password: 'secret' };
+    const lock = locks.create({ connection: { ...group, tls: { ca: pathOf('authority.crt') } }, options: OPTIONS });
+    await openWhileBusy(lock);
+
+    expect(lock.isOpen()).to.equal(true);
+  });
+
+  it('finds the primaries of a cluster', async () => {
+    const { nodes } = await started(RedisCluster.start());
+    const lock = locks.create({ connection: { cluster: nodes.map(({ address }) => address) }, options: OPTIONS });
+    await openWhileBusy(lock);
+
+    expect(lock.isOpen()).to.equal(true);
+  });
+
+  it("connects although the slices are also longer than its client's connect timeout", async () => {
+    const { port } = await started(RedisServer.start());
+    const lock = new RedisLock(new Redis({ host: '127.0.0.1', port, lazyConnect: true, connectTimeout: 120 }), OPTIONS);
+    cleanups.push(() => lock.close());
+    await openWhileBusy(lock);
+
+    expect(lock.isOpen()).to.equal(true);
+  });
+});
