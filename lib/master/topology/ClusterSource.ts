@@ -42,7 +42,8 @@ export class ClusterSource implements TopologySource {
     return this.#nodes.query(isUrgent ? URGENT_MAX_AGE_MS : POLL_MAX_AGE_MS).map(async (view) => {
       const { nodeIds, slotRanges } = await view;
       const range = slotRanges.find(({ from, to }) => from <= slot && slot <= to);
-      return range === undefined ? null : { ...range, nodeIds, isReplica: false };
+      if (range === undefined) return null;
+      return { address: range.primary.address, epoch: range.epoch, nodeIds, isReplica: false };
     });
   }
 
