@@ -36,6 +36,8 @@ export class SentinelSource implements TopologySource {
   readonly #learned = new Map<string, LearnedSentinel>();
   /** When to learn the Sentinels again, on the monotonic clock. Infinity while that is in progress. */
   #learnAtMs = -Infinity;
+  /** The latest attempt to learn them. It never rejects. */
+  #learning = Promise.resolve();
   #isClosed = false;
 
   constructor(
@@ -53,11 +55,16 @@ export class SentinelSource implements TopologySource {
   query(): readonly Promise<MasterLocation | null>[] {
     const learned = [...this.#learned.values()].filter(({ isUsable }) => isUsable).map(({ client }) => client);
     const locations = [...this.#configured, ...learned].map((client) => client.locateMaster());
-    // Learning is optional, so neither a lack of replies nor a `mapAddress` that throws is an error.
-    Promise.any(locations)
-      .then(() => this.#learnIfDue())
-      .catch(() => {});
+    // A lack of replies is reported by the caller.
+    Promise.any(locations).then(
+      () => this.#learnIfDue(),
+      () => {},
+    );
     return locations;
+  }
+
+  waitForPeers(): Promise<void> {
+    return this.#learning;
   }
 
   /** Every reply is relevant, because the query names the group. */
@@ -83,14 +90,13 @@ export class SentinelSource implements TopologySource {
     return new SentinelClient(this.endpoint, address, this.target.masterName, this.timeoutMs, this.listener);
   }
 
-  async #learnIfDue(): Promise<void> {
+  #learnIfDue(): void {
     if (this.#isClosed || performance.now() < this.#learnAtMs) return;
     this.#learnAtMs = Infinity;
-    try {
-      await this.#learn();
-    } finally {
-      this.#learnAtMs = performance.now() + LEARN_INTERVAL_MS;
-    }
+    // Learning is optional, so a `mapAddress` that throws is no error.
+    this.#learning = this.#learn()
+      .catch(() => {})
+      .finally(() => (this.#learnAtMs = performance.now() + LEARN_INTERVAL_MS));
   }
 
   /** Adds the Sentinels that are listed, and drops the learned ones that no longer report the master. */

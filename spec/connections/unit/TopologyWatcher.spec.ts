@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { type SinonFakeTimers, useFakeTimers } from 'sinon';
 import type { HostAndPort, MasterEndpoint, SentinelGroup } from '../../../lib/config/MasterEndpoint';
@@ -18,6 +19,8 @@ class FakeSentinel {
   address: string | null = null;
   state: string | null = null;
   queryCount = 0;
+  /** The replies that are being held back; null if they are sent at once. */
+  private held: (() => void)[] | null = null;
   private readonly sockets = new Set<Socket>();
 
   private constructor(private readonly server: Server) {
@@ -25,7 +28,11 @@ class FakeSentinel {
       this.sockets.add(socket);
       socket.on('error', () => {});
       socket.on('close', () => this.sockets.delete(socket));
-      socket.on('data', (data) => this.reply(socket, String(data)));
+      socket.on('data', (data) => {
+        const send = (): void => this.reply(socket, String(data));
+        if (this.held === null) send();
+        else this.held.push(send);
+      });
     });
   }
 
@@ -53,6 +60,15 @@ class FakeSentinel {
     for (const socket of this.sockets) socket.destroy();
     this.server.close();
     await once(this.server, 'close');
+  }
+
+  hold(): void {
+    this.held = [];
+  }
+
+  release(): void {
+    for (const send of this.held ?? []) send();
+    this.held = null;
   }
 
   dropConnections(): void {
@@ -257,6 +273,100 @@ describe('TopologyWatcher with Sentinels', () => {
     for (const sentinel of servers) sentinel.reportMaster('other', 0, 'slave');
     await awaitManyPolls();
     expect(moves).to.deep.equal([]);
+  });
+
+  describe('that report different addresses with one epoch', () => {
+    const report = (...hosts: readonly string[]): void =>
+      servers.forEach((sentinel, index) => sentinel.reportMaster(hosts[index] ?? '', 5));
+    /** Locates the master while one Sentinel replies only after the replies of the others have been read. */
+    const locateWithSlow = async (watcher: TopologyWatcher, slow: FakeSentinel): Promise<string | undefined> => {
+      slow.hold();
+      const others = servers.filter((sentinel) => sentinel !== slow);
+      const before = others.map(({ queryCount }) => queryCount);
+      const located = watcher.locate();
+      await until(() => others.every(({ queryCount }, index) => queryCount > (before[index] ?? 0)), 'two have replied');
+      await sleep(20);
+      slow.release();
+      return (await located)?.host;
+    };
+
+    it('chooses the most frequent address, whichever replies come first', async () => {
+      for (const hosts of [
+        ['rare', 'common', 'common'],
+        ['common', 'rare', 'common'],
+      ]) {
+        report(...hosts);
+        expect(await locateWithSlow(watch(), servers[2])).to.equal('common');
+      }
+    });
+
+    it('keeps the current address, even if only the slowest Sentinel reports it', async () => {
+      report('current', 'current', 'current');
+      const watcher = watch();
+      await watcher.locate();
+      report('other', 'other', 'current');
+      expect(await locateWithSlow(watcher, servers[2])).to.equal('current');
+    });
+
+    it('stays while any Sentinel reports the current address, and moves when none does', async () => {
+      clock = useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+      report('current', 'current', 'current');
+      const moves: string[] = [];
+      await watch(NEVER_MS, (address) => moves.push(address)).locate();
+      report('other', 'other', 'current');
+      const before = servers[2].queryCount;
+      await tickUntil(() => servers[2].queryCount > before + 5 || moves.length > 0);
+      expect(moves).to.deep.equal([]);
+
+      report('other', 'other', 'other');
+      await tickUntil(() => moves.length > 0);
+      expect(moves).to.deep.equal(['other:6379']);
+    });
+
+    it('does not wait for a hung Sentinel while another one reports the current address', async () => {
+      report('current', 'current', 'current');
+      const watcher = watch();
+      await watcher.locate();
+      report('other', 'current', 'other');
+      servers[2].hold();
+      expect((await watcher.locate())?.host).to.equal('current');
+    });
+
+    it('leaves an address that has failed, unless it is the most frequent one', async () => {
+      report('dead', 'dead', 'dead');
+      const watcher = watch();
+      await watcher.locate();
+      report('former', 'dead', 'dead');
+      watcher.onLocationFailed();
+      expect((await watcher.locate())?.host).to.equal('dead');
+
+      report('dead', 'second', 'third');
+      watcher.onLocationFailed();
+      expect(await locateWithSlow(watcher, servers[2])).to.equal('second');
+    });
+
+    it('follows the majority if the ACL denies reading the epoch', async () => {
+      report('old', 'old', 'old');
+      const watcher = watch();
+      await watcher.locate();
+      report('old', 'new', 'new');
+      for (const sentinel of servers) sentinel.state = '-NOPERM this user has no permissions\r\n';
+      expect(await locateWithSlow(watcher, servers[2])).to.equal('new');
+    });
+  });
+
+  it('counts a failover as in progress until it has followed it', async () => {
+    clock = useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    for (const sentinel of servers) sentinel.reportMaster('old', 5);
+    const watcher = watch();
+    await watcher.locate();
+    servers[0].reportMaster('alias', 5);
+    expect(await watcher.checkForFailover()).to.equal('none');
+
+    for (const sentinel of servers) sentinel.reportMaster('new', 6);
+    expect(await watcher.checkForFailover()).to.equal('in-progress');
+    await watcher.locate();
+    expect(await watcher.checkForFailover()).to.equal('none');
   });
 
   it('can be closed while the Sentinels hang', async () => {
