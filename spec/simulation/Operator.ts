@@ -1,5 +1,6 @@
 import { LIFECYCLE } from '../../lib/api/internalMembers';
 import type { Client } from './Client';
+import { RolloutLock } from './RolloutLock';
 import { exit } from './runJob';
 import { type Application, FIRST_EXTRA, PLAIN } from './schedule/Application';
 import type { OperatorStep, Rollout, RollingRestart, Workload } from './schedule/procedures';
@@ -39,13 +40,16 @@ export class Operator {
     }
   }
 
-  #rollOut({ change, master, statusLeadMs, isRetiredDead, rolloutMs, hasNewJobs }: Rollout): void {
+  #rollOut({ change, master, statusLeadMs, isRetiredDead, rolloutMs, hasNewJobs, heldLock }: Rollout): void {
     const { system } = this;
     const previous = system.mainMembership;
     const retired = change === 'add' ? undefined : previous[master % previous.length];
     const added = change === 'remove' ? [] : [this.#nextMaster++];
     const next = [...previous.filter((number) => number !== retired), ...added];
     const workload = { client: 0, hasNewJob: hasNewJobs, isFenced: false };
+    // A master that replaces another stays quarantined while old processes run.
+    const awaitMasters = (): void => (change === 'replace' ? undefined : this.#awaitAllReady());
+    const lock = heldLock === undefined ? null : new RolloutLock(system, heldLock);
 
     if (statusLeadMs !== null) {
       this.#runStatus({ ...PLAIN, masters: next });
@@ -57,13 +61,14 @@ export class Operator {
     system.mainMembership = next;
     this.#update(0);
     system.advance(rolloutMs);
+    lock?.passOn(awaitMasters);
     // The other hosts still have the old configuration.
     if (hasNewJobs && system.clients.length > 1) {
       this.#runWorkload({ ...workload, client: 1 }, { ...PLAIN, masters: previous });
     }
     for (let index = 1; index < system.clients.length; index += 1) this.#update(index);
 
-    if (change !== 'replace') this.#awaitAllReady();
+    awaitMasters();
     system.advance(GUARD_MS + EXPIRY_MARGIN_MS);
     this.#awaitAllReady();
     this.#shutDown(retired);

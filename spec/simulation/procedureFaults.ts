@@ -55,6 +55,19 @@ export const PROCEDURE_FAULTS: readonly DeliberateFault[] = [
     inject: () => falsifyViews({}, { hadKeys: undefined }),
   },
   {
+    name: 'a founder copies locks that their holders cannot release there',
+    leadsTo: ['blocked key'],
+    masters: 1,
+    lacksReplicas: true,
+    steps: betweenWorkloads(true, [rollout({ change: 'add', heldLock: { keys: ['h'] } })]),
+    inject: () => {
+      const copy = methodOf(LockCopier.prototype, 'copy');
+      return replace(LockCopier.prototype, 'copy', function (this: LockCopier, target, scope, ...rest) {
+        return copy.call(this, target, { ...scope, includes: () => true }, ...rest);
+      });
+    },
+  },
+  {
     name: 'a rolling restart restores only the locks that are shorter than the guard',
     ...REPEATED_JOB,
     steps: betweenWorkloads(false, [{ kind: 'rolling-restart', data: 'lost' }]),

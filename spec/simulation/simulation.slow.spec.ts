@@ -11,4 +11,6 @@ describe('The library in a simulation with standalone masters', function () {
   itSurvivesMix('one application', 2 * SEEDS);
   itSurvivesMix('stalls', SEEDS);
   itSurvivesMix('moved names', SEEDS);
+  // Each of these schedules waits out four rollouts, so it takes several times as long.
+  itSurvivesMix('one master to three and back', SEEDS / 10);
 });

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { GUARD_MS, type Schedule, type Step } from './Schedule';
+import { GUARD_MS, type LeaseRequest, type Schedule, type Step } from './Schedule';
 import { master, step } from './steps';
 
 /**
@@ -23,7 +23,11 @@ export interface Rollout {
   readonly rolloutMs: number;
   /** Whether processes with the old configuration start new daily jobs after the status check and during the rollout. */
   readonly hasNewJobs: boolean;
+  /** A lock that a process with the old configuration acquires before the rollout, and releases during it. */
+  readonly heldLock?: LockInRollout;
 }
+
+export type LockInRollout = Pick<LeaseRequest, 'keys' | 'lockKind'>;
 
 /** The procedure to restart all masters. */
 export interface RollingRestart {
@@ -73,14 +77,16 @@ const workload = step('workload', { client: fc.nat({ max: 1 }), hasNewJob: fc.bo
 
 const maintenance = fc.oneof({ weight: 3, arbitrary: rollout('replace') }, { weight: 1, arbitrary: restart });
 
+/** An added master never gets the marker of a job that an old process runs after the copy. This rollout runs no such job. */
+const addWithoutJobs = rollout('add').map((added) => ({ ...added, hasNewJobs: false }));
+
 type Plan = readonly [masters: number, procedures: readonly fc.Arbitrary<object>[]];
 
 const PLANS: readonly Plan[] = [
   [3, [maintenance, maintenance]],
   [3, [maintenance, maintenance, maintenance]],
   [1, [rollout('add'), rollout('add'), maintenance, maintenance]],
-  // A job that a single master records after the second one has copied from it stays on that master alone.
-  [1, [rollout('add').map((added) => ({ ...added, hasNewJobs: false })), rollout('replace', false)]],
+  [1, [addWithoutJobs, rollout('replace', false)]],
   [3, [rollout('add'), maintenance, rollout('remove'), maintenance]],
   [5, [maintenance, maintenance, maintenance]],
 ];
@@ -106,4 +112,31 @@ function schedulesOf([masters, procedures]: Plan): fc.Arbitrary<Schedule> {
   });
 }
 
-export const procedures: fc.Arbitrary<Schedule> = fc.oneof(...PLANS.map(schedulesOf));
+const heldLock = fc.constantFrom<LockInRollout>(
+  { keys: ['h'] },
+  { keys: ['h', 'i'] },
+  { keys: ['h'], lockKind: 'reader' },
+  { keys: ['h'], lockKind: 1 },
+);
+
+const withHeldLock = (procedure: fc.Arbitrary<object>): fc.Arbitrary<object> =>
+  fc.tuple(procedure, heldLock).map(([what, heldLock]) => ({ ...what, heldLock }));
+
+const removeSecond = (isRedundant: boolean): fc.Arbitrary<object> =>
+  rollout('remove', isRedundant).map((removed) => ({ ...removed, master: 1 }));
+
+/**
+ * The operator goes from one master to three and back, and a lock is held during each rollout. The master that remains
+ * must have every run marker, so it is the first one if old processes have run jobs while the others were added.
+ */
+export const roundTrips: fc.Arbitrary<Schedule> = fc.oneof(
+  ...[
+    [rollout('add'), rollout('add'), removeSecond(true), removeSecond(false)],
+    [addWithoutJobs, addWithoutJobs, rollout('remove'), rollout('remove', false)],
+  ].map((rollouts) => schedulesOf([1, rollouts.map(withHeldLock)])),
+);
+
+/** The round trip is drawn last, so that the seeds which do not get one keep the schedules under which they were reported. */
+export const procedures: fc.Arbitrary<Schedule> = fc
+  .tuple(fc.oneof(...PLANS.map(schedulesOf)), fc.nat({ max: PLANS.length }), roundTrips)
+  .map(([planned, choice, roundTrip]) => (choice === 0 ? roundTrip : planned));

@@ -3,7 +3,7 @@ import { clusterFaults, clusters } from './clusterSteps';
 import { heldLocks } from './heldLocks';
 import { SHARED } from './mixes';
 import { movedNames } from './movedNames';
-import { procedures } from './procedures';
+import { procedures, roundTrips } from './procedures';
 import { queues } from './queues';
 import { recipes } from './recipes';
 import { rollingCuts } from './rollingCuts';
@@ -99,6 +99,7 @@ const MIXES = {
   'short processes': shortProcesses,
   'rolling cuts': rollingCuts,
   procedures,
+  'one master to three and back': roundTrips,
   'readers and semaphores': sharing,
   queues,
   ...SHARED,

@@ -9,6 +9,7 @@ export function topicsOf({ steps }: Schedule): readonly string[] {
     'move names to servers that were used before': movesToSpare || has('move-all-names'),
     'leave the masters idle between short processes': has('idle') || has('stop-masters'),
     'follow the procedures of the manual': has('rollout') || has('rolling-restart'),
+    'hold locks while the masters change': steps.some((step) => step.kind === 'rollout' && step.heldLock !== undefined),
   };
   return Object.entries(topics).flatMap(([topic, applies]) => (applies ? [topic] : []));
 }
