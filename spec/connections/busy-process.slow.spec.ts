@@ -1,7 +1,9 @@
+import type { LookupFunction } from 'node:net';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
-import { Redis } from 'ioredis';
+import { Cluster, Redis } from 'ioredis';
+import { createClient, createSentinel } from 'redis';
 import { RedisLock } from '../../lib';
 import { blockEventLoop } from '../support/block';
 import { RedisCluster } from '../support/cluster/RedisCluster';
@@ -58,6 +60,52 @@ describe('A process that works in slices longer than node_timeout', () => {
   it('finds the primaries of a cluster', async () => {
     const { nodes } = await started(RedisCluster.start());
     const lock = locks.create({ connection: { cluster: nodes.map(({ address }) => address) }, options: OPTIONS });
+    await openWhileBusy(lock);
+
+    expect(lock.isOpen()).to.equal(true);
+  });
+
+  it('reaches a host whose name also has an address that does not work', async () => {
+    const { port } = await started(RedisServer.start());
+    const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }));
+    const lookup: LookupFunction = (_name, _options, callback) =>
+      setImmediate(() => {
+        callback(null, addresses);
+        blockEventLoop(SLICE_MS);
+      });
+    const lock = new RedisLock(createClient({ socket: { host: 'redis.test', port, lookup } }), OPTIONS);
+    cleanups.push(() => lock.close());
+    await lock.open();
+
+    expect(lock.isOpen()).to.equal(true);
+  });
+
+  it("does not wait out its client's connect timeout for a cluster node that cannot be reached", async () => {
+    const { nodes } = await started(RedisCluster.start());
+    const host = '127.0.0.1';
+    const seeds = [{ host: 'silent.test', port: 1 }, ...nodes.map(({ port }) => ({ host, port }))];
+    const dnsLookup = (): void => {};
+    const client = new Cluster(seeds, { lazyConnect: true, dnsLookup, redisOptions: { connectTimeout: 600_000 } });
+    const lock = new RedisLock(client, OPTIONS);
+    cleanups.push(() => lock.close());
+    await openWhileBusy(lock);
+
+    expect(lock.isOpen()).to.equal(true);
+  });
+
+  it("allows a Sentinel its client's longer connect timeout", async () => {
+    const { port: masterPort } = await started(RedisServer.start());
+    const { port } = await started(SentinelServer.start([{ name: 'locks', port: masterPort, quorum: 1 }]));
+    const lookup: LookupFunction = (_name, _options, callback) =>
+      setTimeout(() => callback(null, [{ address: '127.0.0.1', family: 4 }]), 5 * SLICE_MS);
+    const client = createSentinel({
+      name: 'locks',
+      sentinelRootNodes: [{ host: 'sentinel.test', port }],
+      nodeClientOptions: { socket: { connectTimeout: 60_000 } },
+      sentinelClientOptions: { socket: { lookup, connectTimeout: 60_000 } },
+    });
+    const lock = new RedisLock(client, OPTIONS);
+    cleanups.push(() => lock.close());
     await openWhileBusy(lock);
 
     expect(lock.isOpen()).to.equal(true);
