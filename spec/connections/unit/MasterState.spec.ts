@@ -65,6 +65,15 @@ describe('The state of a master', () => {
     expect(isReconnecting(apply(lost, disconnected('unreachable')).state)).to.equal(false);
   });
 
+  for (const kind of ['unadmitted', 'failover'] as const) {
+    it(`makes calls wait for one reconnection after this process has dropped a working connection as ${kind}`, () => {
+      const dropped = apply(READY, disconnected(kind));
+
+      expect(dropped.state).to.include({ kind: 'unavailable', isReconnecting: true });
+      expect(isReconnecting(apply(dropped, disconnected(kind)).state)).to.equal(false);
+    });
+  }
+
   it('does not make calls wait for a master that has timed out', () => {
     expect(isReconnecting(apply(READY, disconnected('timeout')).state)).to.equal(false);
   });

@@ -70,6 +70,18 @@ describe('A slow round', () => {
       expect(await countRounds(2 * SPLIT_VOTE_TIMEOUT_MS)).to.equal(2);
     });
 
+    it('is followed by no more once the time for resolving it is up', async () => {
+      const [granting, contended, dead] = masters;
+      dead.state = 'unavailable';
+      stub(contended, 'run').callsFake(async () => {
+        nowMs += SPLIT_VOTE_TIMEOUT_MS;
+        return ['taken', 500, -1, 'z'];
+      });
+      await acquire('key');
+
+      expect(granting.commands).to.eql(['acquire', 'acquire', 'release']);
+    });
+
     it('is not followed by another that could not end within the round limit', async () => {
       expect(await countRounds(ROUND_LIMIT_MS / 2)).to.equal(1);
     });
