@@ -1,14 +1,13 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { RedisLock } from '../../lib';
 import { RedisServer } from '../support/RedisServer';
 import { AwakeClock } from '../support/AwakeClock';
-import { bundle, TYPESCRIPT } from '../support/typescript';
+import { bundle } from '../support/typescript';
 import { until } from '../support/until';
 import { collectWarnings, GENEROUS_TIMEOUTS } from '../support/locks';
 
@@ -165,17 +164,4 @@ describe('A lock that is configured from injected clients', () => {
       }
     });
   }
-});
-
-describe('Importing the library', () => {
-  const run = async (fixture: string): Promise<string> => {
-    const { stdout } = await promisify(execFile)(process.execPath, [...TYPESCRIPT, join(__dirname, fixture)], {
-      env: { ...process.env, NODE_ENV: 'test' },
-    });
-    return stdout.trim();
-  };
-
-  it('does not load ioredis until a lock is opened', async () => {
-    expect(JSON.parse(await run('loadedModules.ts'))).to.deep.equal({ isOpen: false, loaded: [] });
-  });
 });

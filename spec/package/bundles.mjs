@@ -11,7 +11,7 @@ export const BUNDLER_PACKAGES = ['esbuild@0.28', 'webpack@5'];
 
 /**
  * A program that acquires a lock on the master whose URI is its first argument. It also uses what a bundler could break: the
- * parts that are loaded on first use, and the detection of deadlocks, which reads function names from stack traces.
+ * part that is loaded with `require`, and the detection of deadlocks, which reads function names from stack traces.
  */
 export const application = (name) => `
 import assert from 'node:assert/strict';

@@ -83,8 +83,8 @@ async function checkPackage(folder) {
   await check('it installs the command redlock', () =>
     demand(run(project, join('node_modules', '.bin', 'redlock'), '--help').startsWith('redlock run KEY'), 'no usage'),
   );
-  await check('it loads each part only when that is first needed', () => checkLoading(project, name, runWithMaster));
-  await check('the command turns on the compile cache, and reads a YAML file', () => checkCommand(project, manifest));
+  await check('it loads few files, and none after the import', () => checkLoading(project, name, runWithMaster));
+  await check('the command leaves the compile cache off, and reads a YAML file', () => checkCommand(project, manifest));
   await check('it detects a deadlock with source maps enabled', () =>
     checkApplication(project, name, '--enable-source-maps'),
   );

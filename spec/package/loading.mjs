@@ -10,32 +10,24 @@ const assert = require('node:assert/strict');
 const { basename } = require('node:path');
 const { isLockError, RedisLock } = require('${name}');
 
-const seen = new Set();
 const loaded = (folder) => Object.keys(require.cache).filter((file) => file.includes('/node_modules/' + folder + '/'));
-function assertNewFiles(...expected) {
-  const files = loaded('${name}').map((file) => basename(file, '.js')).filter((file) => !seen.has(file));
-  files.forEach((file) => seen.add(file));
-  assert.deepEqual(files.sort(), expected);
-}
 async function lockOnce(uri, options) {
   const lock = new RedisLock(uri, options);
   return lock.mutex('loading', { timeout: 0 }).withLock((lease) => lease.isValid()).finally(() => lock.close());
 }
 
 async function main() {
-  assertNewFiles('index', 'library');
-  assert.deepEqual(loaded('ioredis'), []);
+  assert.deepEqual(loaded('${name}').map((file) => basename(file, '.js')).sort(), ['Connection', 'index', 'library']);
+  const importedFiles = Object.keys(require.cache);
   const isHeld = await lockOnce(process.argv[2]);
-  assertNewFiles('Connection', 'ServerIdentityCheck');
   assert.deepEqual(loaded('yaml'), []);
   assert(!(require.resolve('pip-services4-commons-node') in require.cache), 'all of the commons were loaded');
-  const heavyModules = ['NativeModule worker_threads', 'NativeModule internal/fs/promises'];
+  const heavyModules = ['NativeModule internal/fs/promises'];
   assert.deepEqual(heavyModules.filter((module) => process.moduleLoadList.includes(module) && !preloaded.includes(module)), []);
 
   await lockOnce('memory://loading');
-  assertNewFiles('MemoryConnection');
   const error = await lockOnce(process.argv[2].replace('redis:', 'redis-cluster:'), { connect_timeout: 200 }).catch((error) => error);
-  assertNewFiles('sources');
+  assert.deepEqual(Object.keys(require.cache), importedFiles);
   assert(isLockError(error) && error instanceof require('pip-services4-commons-node').ApplicationException);
   console.log('held: ' + isHeld);
 }
@@ -49,11 +41,9 @@ export function checkLoading(project, name, runWithMaster) {
   runWithMaster(file);
 }
 
-/** Node.js 20 has no compile cache, so a stand-in reports how many files were loaded before the command asked for it. */
+/** Node.js 20 has no compile cache, so a stand-in reports a call. The default folder may belong to another user. */
 const CACHE_REPORTER = `
-require('node:module').enableCompileCache = () => {
-  console.log(Object.keys(require.cache).filter((file) => file.includes('/node_modules/')).length);
-};
+require('node:module').enableCompileCache = () => console.log('compile cache');
 `;
 
 /** The command finds `package.json` and the YAML parser by relative paths, which the build could break. */
@@ -61,7 +51,7 @@ export function checkCommand(project, { version }) {
   const command = join('node_modules', '.bin', 'redlock');
   writeFileSync(join(project, 'reporter.cjs'), CACHE_REPORTER);
   const output = run(project, process.execPath, '--require', './reporter.cjs', command, '--version');
-  demand(output === `1\n${version}\n`, `redlock --version printed ${JSON.stringify(output)}`);
+  demand(output === `${version}\n`, `redlock --version printed ${JSON.stringify(output)}`);
   writeFileSync(join(project, 'lock.yml'), 'connection: memory://command\n');
   run(project, command, 'status', '--config', 'lock.yml');
 }
