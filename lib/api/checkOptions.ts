@@ -9,6 +9,7 @@ import {
   toDisplayText,
 } from '../contract/argumentChecks';
 import { type ContextLike, plainObjectKeys, traceIdOf } from '../contract/Context';
+import { OTHER_VERSION } from '../contract/copies';
 import { ErrorCode } from '../contract/ErrorCode';
 import { printable } from '../contract/printable';
 import type { Lease } from '../lease/Lease';
@@ -93,7 +94,9 @@ export function checkOptions(
   const { maxHold, within, timeout, signal, ttl } = options;
   if (isPresent(maxHold)) checkDuration(context, ErrorCode.BAD_TTL, 'maxHold', maxHold, MIN_TTL_MS);
   if (isPresent(within) && holderChainOf(within) === null) {
-    throw badOptionError(context, `The option within of ${call}() must be the lease of the enclosing call`);
+    const problem =
+      typeof within.watchExpiry === 'function' ? OTHER_VERSION : 'must be the lease of the enclosing call';
+    throw badOptionError(context, `The option within of ${call}() ${problem}`);
   }
   if (isPresent(timeout)) checkTimeout(context, timeout);
   if (isPresent(signal)) checkSignal(context, signal);

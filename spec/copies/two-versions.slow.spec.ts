@@ -1,0 +1,65 @@
+import { expect } from 'chai';
+import { ConfigException } from 'pip-services4-commons-node';
+import { campaign, oncePer, type RedisLock, singleFlight } from '../../lib';
+import { addressesOf, GENEROUS_TIMEOUTS, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
+import { releasedVersion } from '../upgrades/releasedVersions';
+
+describe('The last release in the same process', () => {
+  const locks = useLocks();
+  const masters = useMasters(1);
+  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+  const miss = { get: () => null, compute: () => 42 };
+  let released: RedisLock;
+
+  beforeEach(() => {
+    released = new (releasedVersion('0103215b').RedisLock)(addressesOf(masters), GENEROUS_TIMEOUTS);
+  });
+  afterEach(() => released.close());
+
+  it('lends its mutex to a job and to a campaign', async () => {
+    const stop = new AbortController();
+
+    expect(await oncePer(released.mutex('job'), LONG, () => 'done', new Map() as never)).to.equal('done');
+    await campaign(released.mutex('leader'), () => stop.abort(), stop.signal);
+
+    expect(stop.signal.aborted).to.equal(true);
+  });
+
+  it('lends its lock to a flight that has a timeout, or that finds its value', async () => {
+    expect(await singleFlight(released, { timeout: LONG })('price', miss)).to.equal(42);
+    expect(await singleFlight(released)('price', { ...miss, get: () => 7 })).to.equal(7);
+  });
+
+  it('lets a recipe fail with the error of the lock', async () => {
+    await released.readWriteLock('price/flight').write.acquire();
+
+    const error = await singleFlight(released, { timeout: 0 })('price', miss).catch((thrown: unknown) => thrown);
+
+    expect(error).to.have.property('code', 'LOCK_TIMEOUT');
+  });
+
+  it('runs its own recipes on a current lock', async () => {
+    const lock = await open();
+    const recipes = releasedVersion('0103215b');
+
+    expect(await recipes.oncePer(lock.mutex('job'), LONG, () => 'done')).to.equal('done');
+    expect(await recipes.singleFlight(lock, { timeout: LONG })('price', miss)).to.equal(42);
+  });
+
+  it('is named as the reason why a flight cannot use its lock', async () => {
+    const error = await thrownBy(singleFlight(released)('price', miss), ConfigException, 'BAD_OPTION');
+
+    expect(error.message).to.include('another version');
+  });
+
+  it('is named as the reason why its lease cannot be re-entered', async () => {
+    const mutex = (await open()).mutex('key');
+    const within = await released.mutex('key').acquire();
+
+    const other = await thrownBy(mutex.acquire({ within }), ConfigException, 'BAD_OPTION');
+    const noLease = await thrownBy(mutex.acquire({ within: 'key' as never }), ConfigException, 'BAD_OPTION');
+
+    expect(other.message).to.include('another version');
+    expect(noLease.message).not.to.include('another version');
+  });
+});
