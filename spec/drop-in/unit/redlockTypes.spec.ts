@@ -15,6 +15,8 @@ describe('The vote of one client of a Redlock', () => {
     ['carries the error of a master that failed', [failed], error.message],
     ['is in favour if a majority of its cluster grants the lock', [failed, GRANTED, GRANTED], null],
     ['is against if only a minority of its cluster grants the lock', [GRANTED, GONE, failed], locked],
+    ['reports a held lock although the first master of its cluster has failed', [failed, GONE, GONE], locked],
+    ['carries an error if a majority of its cluster has failed', [GONE, failed, failed], error.message],
   ];
   for (const [title, votes, message] of cases) {
     it(title, () => {
