@@ -15,7 +15,7 @@ async function main(port: string): Promise<void> {
   const address = `127.0.0.1:${port}`;
   const sentinel = { sentinels: [address], master_name: 'locks' };
   for (const connection of ['memory://late', `redis://${address}`, `redis-cluster://${address}`, sentinel]) {
-    const lock = new RedisLock({ connection } as never, { node_timeout: 30_000, connect_timeout: 60_000 });
+    const lock = new RedisLock({ connection }, { node_timeout: 30_000, connect_timeout: 60_000 });
     const result = lock.mutex('key').withLock(() => 'held');
     results.push(await result.catch((error: unknown) => (isLockError(error) ? 'refused' : String(error))));
     await lock.close();
