@@ -22,6 +22,7 @@ export class Events {
     const record = world.recordOf(state, member);
     const tokens = state.master(member, MasterField.tokens);
     if (record.admitted === 0 && tokens === 0) return;
+    if (world.processes.some(({ isSingle, memberIndices }) => isSingle && memberIndices.includes(member))) return;
     const restarted = restoresSnapshots ? startIncarnation(record) : newRecord(`${record.incarnation}'`);
     for (const survivingTokens of restoresSnapshots ? subsetsOf(tokens) : [0]) {
       add(`${nameOf(member)} RESTARTS ${restoresSnapshots ? 'WITH OLD DATA' : 'EMPTY'}`, (to) => {

@@ -50,7 +50,7 @@ export class Guard {
     for (let member = 0; member < world.masterCount; member++) {
       const users = running.filter((p) => world.process(p).memberIndices.includes(member));
       const inUse = users.reduce((set, p) => set | world.process(p).bit, 0);
-      const { origin, admitted, lapsed } = world.recordOf(state, member);
+      const { origin, hadKeys, admitted, lapsed } = world.recordOf(state, member);
       const remainingEntries = {
         admitted: admitted & inUse,
         lapsed: lapsed & inUse,
@@ -59,7 +59,7 @@ export class Guard {
       const tokens = holding.reduce((set, p) => set | (1 << p), 0) & state.master(member, MasterField.tokens);
       next.setMaster(
         member,
-        world.idOf({ ...newRecord(`${member}`), ...remainingEntries, origin, hasOutlivedGuard: true }),
+        world.idOf({ ...newRecord(`${member}`), ...remainingEntries, origin, hadKeys, hasOutlivedGuard: true }),
         tokens,
       );
     }

@@ -5,6 +5,7 @@
  * In this folder, `p` is the index of a process. A `member` is the index of a master in the configuration (A is 0).
  * Each master has one server at a time. The crash vector model covers servers that are replaced while they run.
  */
+import { blockingSetSize } from '../../../lib/admission/membership';
 import { TWO_HOLDERS } from '../locks/LockModel';
 import { stepsFrom, type Emit, type Model } from '../Model';
 import { Events } from './Events';
@@ -15,6 +16,8 @@ import { nameOf, ProcessSteps } from './ProcessSteps';
 import { World } from './World';
 
 const { MasterField, Flag } = Codes;
+
+export const STAYS_TAKEN = 'a released lock blocks every quorum';
 
 export class MembershipModel implements Model<MembershipState> {
   readonly initial: MembershipState;
@@ -39,7 +42,19 @@ export class MembershipModel implements Model<MembershipState> {
   }
 
   findViolation(state: MembershipState): string | null {
-    return this.#world.processes.filter((_, p) => state.is(p, Flag.holds)).length > 1 ? TWO_HOLDERS : null;
+    const { processes } = this.#world;
+    if (processes.filter((_, p) => state.is(p, Flag.holds)).length > 1) return TWO_HOLDERS;
+    return processes.some((_, p) => state.is(p, Flag.released) && this.#blocksAnyProcess(state, p))
+      ? STAYS_TAKEN
+      : null;
+  }
+
+  /** Whether the tokens of one process leave some process without a quorum. */
+  #blocksAnyProcess(state: MembershipState, p: number): boolean {
+    const hasToken = (member: number): boolean => (state.master(member, MasterField.tokens) & (1 << p)) !== 0;
+    return this.#world.processes.some(({ memberIndices }) => {
+      return memberIndices.filter(hasToken).length >= blockingSetSize(memberIndices.length);
+    });
   }
 
   keyOf(state: MembershipState): string {
@@ -61,7 +76,9 @@ export class MembershipModel implements Model<MembershipState> {
   }
 
   #mayRun(state: MembershipState, p: number): boolean {
-    if (!this.#world.scenario.isSequential || state.is(p, Flag.open)) return true;
-    return this.#world.processes.every((_, peer) => peer === p || state.is(peer, Flag.open) === peer < p);
+    const { scenario, processes } = this.#world;
+    if (!(scenario.isSequential || scenario.waitsToSettle) || state.is(p, Flag.open)) return true;
+    const mustBeOpen = (peer: number): boolean => (scenario.waitsToSettle ? peer === p - 1 : peer < p);
+    return processes.every((_, peer) => peer === p || state.is(peer, Flag.open) === mustBeOpen(peer));
   }
 }

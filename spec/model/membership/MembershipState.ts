@@ -25,8 +25,9 @@ const ProcessField = { flags: 0, votes: 1, lost: 2, cut: 3, records: 4 } as cons
  * - `holds`: the process holds the lock.
  * - `open`: it has checked all reachable masters, and may start acquiring.
  * - `used`: it has seen its membership active on some master.
+ * - `released`: it has released the lock, and does not ask for it again.
  */
-const Flag = { holds: 1, open: 2, used: 4 } as const;
+const Flag = { holds: 1, open: 2, used: 4, released: 8 } as const;
 
 /**
  * Other files destructure these constants once. With separate exports, tsx would call a getter on every use, which

@@ -28,6 +28,32 @@ export class ProcessSteps {
       if (ready.includes(member)) this.#addVote(state, p, member, ready, add);
       else if (state.read(p, member) !== 0) this.#addRecovery(state, p, member, ready, add);
     }
+    if (world.scenario.releases && state.is(p, Flag.holds)) {
+      add(`${world.process(p).name} releases its lock`, (next) => this.#release(next, p));
+    }
+  }
+
+  #release(next: MembershipState, p: number): void {
+    for (const member of this.world.reachableBy(next, p)) {
+      next.setTokens(member, next.master(member, MasterField.tokens) & ~(1 << p));
+    }
+    next.setProcess(p, ProcessField.flags, (next.process(p, ProcessField.flags) & ~Flag.holds) | Flag.released);
+  }
+
+  /**
+   * A founder's copy may fail, so the founder can also be admitted without it. That is the worst case for mutual exclusion,
+   * and the copy matters only where a lock is released.
+   */
+  #addCopyToFounder(state: MembershipState, p: number, member: number, add: AddStep<MembershipState>): void {
+    const view = this.world.viewOf(state, p);
+    if (!this.world.scenario.releases || !view.isFounderAfterCopy(member)) return;
+    for (const source of view.lockSourcesOfFounder(member)) {
+      add(
+        `${this.world.process(p).name} copies locks from ${nameOf(source)} to the founder ${nameOf(member)}`,
+        (next) =>
+          next.setTokens(member, next.master(member, MasterField.tokens) | next.master(source, MasterField.tokens)),
+      );
+    }
   }
 
   /** Adds the next recovery step for a master that is not admitted for the process's membership. */
@@ -50,7 +76,7 @@ export class ProcessSteps {
       const founders = [...new Set([...record.founders, ...newFounders])].toSorted();
       const admittedRecord = world.withAdmission(state, p, { ...record, founders });
       if (mayWrite) add(`${name} admits ${nameOf(member)}`, (next) => this.#write(next, p, member, admittedRecord));
-      return;
+      return this.#addCopyToFounder(state, p, member, add);
     }
     if (decision.kind !== 'copy-locks') return;
     const copied = state.master(member, MasterField.copier) === p + 1 ? state.master(member, MasterField.copied) : 0;
@@ -107,7 +133,7 @@ export class ProcessSteps {
     const { world } = this;
     const { name, quorum } = world.process(p);
     const tokens = state.master(member, MasterField.tokens);
-    if ((tokens & ~(1 << p)) !== 0 || !state.is(p, Flag.open)) return;
+    if ((tokens & ~(1 << p)) !== 0 || !state.is(p, Flag.open) || state.is(p, Flag.released)) return;
     if (state.is(p, Flag.holds)) {
       if (tokens !== 0 || membersWithLock(world, state, p).length < quorum) return;
       return add(`${name} repairs its lock on ${nameOf(member)}`, (next) => next.setTokens(member, 1 << p));

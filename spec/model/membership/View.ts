@@ -6,7 +6,13 @@ import {
   findOverlapping,
   type MasterView,
 } from '../../../lib/admission/membership';
-import { coversOverlapping, decideAdmission, type AdmissionDecision } from '../../../lib/admission/admissionRules';
+import {
+  afterCopy,
+  coversOverlapping,
+  decideAdmission,
+  selectLocksToKeep,
+  type AdmissionDecision,
+} from '../../../lib/admission/admissionRules';
 import {
   type MembershipEntry,
   type GuardState,
@@ -19,6 +25,8 @@ import type { MembershipRule } from './MembershipScenario';
 export interface MasterRecord {
   readonly incarnation: string;
   readonly origin: GuardState['origin'];
+  /** Whether the master had keys before it got its guard record. */
+  readonly hadKeys: boolean;
   /** Whether the incarnation is older than the restart guard. */
   readonly hasOutlivedGuard: boolean;
   /** The memberships for which it is admitted, was admitted in an earlier incarnation, and has received a copy. */
@@ -87,12 +95,31 @@ export class View {
     );
   }
 
+  /** Whether the master is a founder that copies from its peers first. */
+  isFounderAfterCopy(member: number): boolean {
+    return isFounderAfterCopy(this.decisionFor(member), this.#masterViews[member] as MasterView);
+  }
+
+  /** The peers from which such a founder takes an ordinary lock, whose TTL is within the guard. */
+  lockSourcesOfFounder(member: number): readonly number[] {
+    const lock = { key: 'key', token: '', ttlMs: this.membership.guardMs };
+    const copiesAll = this.disabledRules.includes('founder-skips-locks');
+    return this.#masterViews.flatMap((peer, index) => {
+      return peer !== null && index !== member && (copiesAll || selectLocksToKeep(this.membership, peer)(lock))
+        ? [index]
+        : [];
+    });
+  }
+
   #decide(candidate: MasterView): AdmissionDecision {
     if (candidate.isPristine && this.disabledRules.includes('bootstrap-majority')) {
       return decideAdmission({ ...this.membership, members: [candidate.id] }, candidate, [], false);
     }
     const peers = this.#peersOf(candidate);
     const decision = decideAdmission(this.membership, candidate, peers, this.wasSeenActive);
+    if (this.disabledRules.includes('both-masters-found') && isFounderAfterCopy(decision, candidate)) {
+      return { kind: 'copy-locks' };
+    }
     if (decision.kind !== 'await-membership-expiry' || !this.disabledRules.includes('await-membership-expiry'))
       return decision;
     return decideAdmission(
@@ -108,7 +135,7 @@ export class View {
   }
 
   #toMasterView(record: MasterRecord, member: number): MasterView {
-    const { incarnation, origin, hasOutlivedGuard, admitted, lapsed, copied, established } = record;
+    const { incarnation, origin, hadKeys, hasOutlivedGuard, admitted, lapsed, copied, established } = record;
     const entries = this.memberships.flatMap((membership, index): [string, MembershipEntry][] => {
       const bit = 1 << index;
       return ((admitted | lapsed | copied) & bit) === 0 ? [] : [[membership.id, toEntry(record, membership, bit)]];
@@ -116,7 +143,7 @@ export class View {
     const longActive = this.memberships.filter((_, index) => (established & (1 << index)) !== 0);
     return {
       id: this.membership.members.find((name) => memberIndexOf(name) === member) ?? '',
-      guardState: { ...EMPTY_GUARD_STATE, incarnation, origin, entries: Object.fromEntries(entries) },
+      guardState: { ...EMPTY_GUARD_STATE, incarnation, origin, hadKeys, entries: Object.fromEntries(entries) },
       ballot: incarnation,
       hasOutlivedGuard,
       hasServed: false,
@@ -129,6 +156,10 @@ export class View {
       heartbeatAgeMs: new Map(entries.map(([id]) => [id, 0])),
     };
   }
+}
+
+function isFounderAfterCopy(decision: AdmissionDecision, { ballot }: MasterView): boolean {
+  return decision.kind === 'admit' && decision.founders.includes(afterCopy(ballot));
 }
 
 /** What a record says about the membership with this bit. */

@@ -18,6 +18,8 @@ export interface Process {
   /** The indices of its masters (A is 0). */
   readonly memberIndices: readonly number[];
   readonly quorum: number;
+  /** Whether it has only one master, which then votes without an admission. */
+  readonly isSingle: boolean;
 }
 
 export class World {
@@ -58,22 +60,27 @@ export class World {
         bit: 1 << index,
         memberIndices,
         quorum: majority(name.length),
+        isSingle: name.length === 1,
       };
     });
     this.masterCount = Math.max(...names.flatMap((name) => [...name].map(memberIndexOf))) + 1;
   }
 
   get initial(): MembershipState {
-    const { first } = this.scenario;
     const state = MembershipState.empty(this.masterCount, this.processes.length);
     for (const field of ['restarts', 'cuts', 'guards'] as const) state.set(Field[field], this.scenario[field]);
-    const memberIndices = [...first].map(memberIndexOf);
     for (let member = 0; member < this.masterCount; member++) {
-      const admitted = memberIndices.includes(member) ? 1 : 0;
-      const record = { ...newRecord(`${member}`), hasOutlivedGuard: admitted > 0, admitted, established: admitted };
-      state.setMaster(member, this.idOf(record), 0);
+      state.setMaster(member, this.idOf(this.#initialRecord(member)), 0);
     }
     return state;
+  }
+
+  #initialRecord(member: number): MasterRecord {
+    const { first, hasOldRecord } = this.scenario;
+    const record = newRecord(`${member}`);
+    if (![...first].map(memberIndexOf).includes(member)) return record;
+    if (first.length > 1) return { ...record, hasOutlivedGuard: true, admitted: 1, established: 1 };
+    return hasOldRecord ? { ...record, origin: 'data-loss', hasOutlivedGuard: true } : { ...record, hadKeys: true };
   }
 
   /** Interns a record, so that a state needs to store only its id. Ids start at 1. */
@@ -109,7 +116,7 @@ export class World {
   }
 
   viewOf(state: MembershipState, p: number): View {
-    const { membership, memberIndices } = this.process(p);
+    const { membership, memberIndices, isSingle } = this.process(p);
     const wasSeenActive = state.is(p, Flag.used);
     const read = memberIndices.map((member) => state.read(p, member));
     const key = String.fromCharCode(p, Number(wasSeenActive), ...read);
@@ -118,11 +125,10 @@ export class World {
     const records = Array.from({ length: this.masterCount }, (_, member) => {
       return state.read(p, member) === 0 ? null : this.#record(state.read(p, member));
     });
-    // Releases that write early format 2 have neither joint quorums nor copies for overlapping memberships.
+    // Like a single master, early format 2 has neither joint quorums nor copies for overlapping memberships.
     const isEarlyFormat2 = this.scenario.processes[p]?.startsWith('~') === true;
-    const disabledRules: readonly MembershipRule[] = isEarlyFormat2
-      ? [...this.disabledRules, 'joint-quorum', 'cover-overlapping']
-      : this.disabledRules;
+    const disabledRules: readonly MembershipRule[] =
+      isEarlyFormat2 || isSingle ? [...this.disabledRules, 'joint-quorum', 'cover-overlapping'] : this.disabledRules;
     const view = new View(membership, this.#memberships, records, wasSeenActive, disabledRules);
     this.#views.set(key, view);
     return view;
@@ -131,7 +137,7 @@ export class World {
   /** Whether a master would grant a free lock to a process. The master itself checks that it is still admitted. */
   mayVote(state: MembershipState, p: number, member: number): boolean {
     const read = state.read(p, member);
-    if (read === 0 || this.disabledRules.includes('require-admission')) return read !== 0;
+    if (read === 0 || this.process(p).isSingle || this.disabledRules.includes('require-admission')) return read !== 0;
     const current = this.recordOf(state, member);
     if ((this.#record(read).admitted & current.admitted & this.process(p).bit) !== 0) return true;
     return (
@@ -181,6 +187,7 @@ export function newRecord(incarnation: string): MasterRecord {
   return {
     incarnation,
     origin: 'pristine',
+    hadKeys: false,
     hasOutlivedGuard: false,
     admitted: 0,
     lapsed: 0,

@@ -2,7 +2,7 @@
 import type { Case, KnownLimit } from '../Case';
 import { TWO_HOLDERS } from '../locks/LockModel';
 import { search } from '../search';
-import { MembershipModel } from './MembershipModel';
+import { MembershipModel, STAYS_TAKEN } from './MembershipModel';
 import { DEFAULT_MEMBERSHIP_SCENARIO, type MembershipRule, type MembershipScenario } from './MembershipScenario';
 
 type Events = Partial<MembershipScenario>;
@@ -29,6 +29,10 @@ const GUARD: Events = { guards: 1 };
 const ONE_MEMBERSHIP = from('ABC', 'ABC');
 const BOOTSTRAP: Events = { first: '' };
 const IN_A_ROW: Events = { ...from('ABC', 'ABD', 'AED'), isSequential: true };
+const RELEASES: Events = { releases: true };
+const SECOND_MASTER = from('A', 'AB');
+const ONE_TO_THREE: Events = { ...from('A', 'AB', 'ABC'), waitsToSettle: true, ...GUARD };
+const THREE_TO_ONE: Events = { ...from('ABC', 'AB', 'A'), waitsToSettle: true, ...GUARD };
 
 /** Searches that must find no violation. Each takes seconds. */
 export const SMALL_MEMBERSHIP_CASES: readonly Case[] = [
@@ -42,6 +46,23 @@ export const SMALL_MEMBERSHIP_CASES: readonly Case[] = [
   safe('a replaced master, and a process of early format 2', { processes: ['~ABC', 'ABD'], cuts: 1 }),
   safe('two masters that are replaced in a row', { ...IN_A_ROW, ...GUARD }),
   safe('one of two masters that is replaced', { ...from('AB', 'AC'), cuts: 1, guards: 2 }),
+  safe('one of two masters that is replaced, and releases', { ...from('AB', 'AC'), ...RELEASES, guards: 2 }),
+  safe('one master that becomes two, and releases', { ...from('A', 'AB', 'AB'), ...RELEASES, ...GUARD }),
+  safe('one master with an old record that becomes two, and releases', {
+    ...SECOND_MASTER,
+    ...RELEASES,
+    hasOldRecord: true,
+  }),
+  safe('one master that becomes two, a restart and a partition', { ...SECOND_MASTER, ...RESTART, cuts: 1, ...GUARD }),
+  safe('one master that becomes three, and a restart', { ...ONE_TO_THREE, ...RESTART }),
+  safe('three masters that become one, and a restart', { ...THREE_TO_ONE, ...RESTART }),
+  safe('one master that becomes three and then one, and releases', {
+    ...from('A', 'AB', 'ABC', 'AB', 'A'),
+    ...RELEASES,
+    waitsToSettle: true,
+    guards: 3,
+  }),
+  safe('two idle masters and restarts', { ...from('AB', 'AB'), ...RESTART, guards: 2 }),
   safe('two masters that become three', { ...from('AB', 'ABC'), ...RESTART }),
   safe('three masters that become two', { ...from('ABC', 'AB'), ...RESTART }),
   safe('three masters that become four', { ...from('ABC', 'ABCD'), ...GUARD }),
@@ -60,6 +81,12 @@ export const CHANGED_MEMBERSHIP_RULES: readonly Case[] = [
   without('cover-overlapping', 'only the locks of one membership are copied', { ...from('ABC', 'AB'), ...RESTART }),
   without('delay-copy', 'locks are copied while rounds are in flight', { ...ONE_MEMBERSHIP, ...RESTART }),
   without('bootstrap-majority', 'one master without data is mistaken for a new one', { ...ONE_MEMBERSHIP, ...RESTART }),
+  membershipCase('the second of two masters is no founder', STAYS_TAKEN, { ...SECOND_MASTER, ...RELEASES }, [
+    'both-masters-found',
+  ]),
+  membershipCase('the second of two founders copies all locks', STAYS_TAKEN, { ...SECOND_MASTER, ...RELEASES }, [
+    'founder-skips-locks',
+  ]),
 ];
 
 const limit = (name: string, events: Events, preventionName: string, preventionEvents: Events): KnownLimit => ({
@@ -77,6 +104,26 @@ export const MEMBERSHIP_LIMITS: readonly KnownLimit[] = [
     'one of two masters that is replaced while the other one restarts with its record',
     { restoresSnapshots: true },
   ),
+  limit(
+    'two masters are added to one at once',
+    from('A', 'ABC'),
+    'two masters that are added to one in turn',
+    ONE_TO_THREE,
+  ),
+  limit(
+    'three masters become one without a wait between the changes',
+    { ...THREE_TO_ONE, waitsToSettle: false, isSequential: true },
+    'three masters that become one with that wait',
+    { waitsToSettle: true, isSequential: false },
+  ),
+  {
+    violation: membershipCase('the second master restarts beside a process with only the first', STAYS_TAKEN, {
+      ...SECOND_MASTER,
+      ...RELEASES,
+      ...RESTART,
+    }),
+    prevention: safe('a second master that keeps running', { ...SECOND_MASTER, ...RELEASES }),
+  },
 ];
 
 /** Searches without a violation that take longer. */
