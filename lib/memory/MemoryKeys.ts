@@ -13,7 +13,7 @@ export function isReservation(holder: KeyHolder): boolean {
   return holder.token.startsWith(RESERVED_PREFIX);
 }
 
-export function isReader(holder: KeyHolder): boolean {
+export function isReadHolder(holder: KeyHolder): boolean {
   return !isReservation(holder) && kindOf(holder.token).sharesKey;
 }
 
