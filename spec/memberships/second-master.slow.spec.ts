@@ -76,20 +76,30 @@ describe('A second master', function () {
     expect(Number(await second.command('HGET', 'redlock:guard', 'highest'))).to.be.at.least(highest);
   });
 
-  it('gets the run markers of each service whose ACL user can read only its own keys', async () => {
-    const services = ['billing', 'reports'];
+  describe('with ACL users that can read only their own keys', () => {
+    const SERVICES = ['billing', 'reports'];
     const openAs = (username: string, members: readonly RedisServer[]): Promise<RedisLock> =>
       open(members, { key_prefix: `${username}:` }, { username, password: 'secret' });
-    for (const name of services) {
-      const rules = ['on', '>secret', `~${name}:*`, '~redlock:*', '&*', '+@all'];
-      for (const server of pick(0, 1)) await server.command('ACL', 'SETUSER', name, ...rules);
-      await oncePer((await openAs(name, pick(0))).mutex('job'), LONG, () => {});
-    }
+    beforeEach('run a job of each service', async () => {
+      for (const name of SERVICES) {
+        const rules = ['on', '>secret', `~${name}:*`, '~redlock:*', '&*', '+@all'];
+        for (const server of pick(0, 1)) await server.command('ACL', 'SETUSER', name, ...rules);
+        await oncePer((await openAs(name, pick(0))).mutex('job'), LONG, () => {});
+      }
+    });
 
-    for (const name of services) {
-      await openAs(name, pick(0, 1));
-      expect(await existsOnAll(pick(0, 1), `${name}:job${RUN_MARKER_SUFFIX}`), name).to.equal(true);
-    }
+    it('gets the run markers of each service', async () => {
+      for (const name of SERVICES) {
+        await openAs(name, pick(0, 1));
+        expect(await existsOnAll(pick(0, 1), `${name}:job${RUN_MARKER_SUFFIX}`), name).to.equal(true);
+      }
+    });
+
+    it('serves each service without a quarantine if both masters have to copy', async () => {
+      await serverAt(servers, 1).command('SET', 'page', 'cached');
+
+      for (const name of SERVICES) expect(await attempt(await openAs(name, pick(0, 1)), 'key'), name).to.equal(true);
+    });
   });
 
   it('gets back a lock that outlives the guard if both masters restart in turn while they are idle', async () => {

@@ -98,6 +98,17 @@ describe('A call, while its process restores the masters that it needs for a quo
     expect(await masters.run(Promise.all(attempts))).to.not.include(false);
   });
 
+  it('waits for them if another process is restoring one of those that it needs', async () => {
+    let isClaimed = true;
+    stub(LockCopier.prototype, 'isClaimedByOther').callsFake(
+      ({ master }) => isClaimed && master.address.startsWith('m2'),
+    );
+    const lock = await openAfterIdleRestarts({ quorum: 3 });
+    void sleep(1_000).then(() => (isClaimed = false));
+
+    expect(await outcomeOf(lock.tryAcquireLock(null, 'key', GUARD_MS), COPY_MS + SETTLING_MS)).to.equal(true);
+  });
+
   it('keeps to its own timeout, also behind a more patient call', async () => {
     const mutex = (await openAfterIdleRestarts()).mutex('key');
     expect(await outcomeOf(mutex.acquire({ timeout: 500 }), 500 + ROUND_MS)).to.equal('NO_QUORUM');
@@ -134,6 +145,15 @@ describe('A call, while its process restores the masters that it needs for a quo
 
     expect(await outcomeOf(lock.tryAcquireLock(null, 'key', GUARD_MS), 1_000)).to.equal('NO_QUORUM');
     expect(performance.now() - startedMs).to.be.above(500);
+  });
+
+  it('does not wait for a master that the quorum can do without', async () => {
+    const lock = await masters.open();
+    slowDownCopies(COPY_MS);
+    restartEmpty(masters.all[2]);
+    await masters.advanceUntil(() => lock.getStatus().masters[2]?.state === 'recovering');
+
+    expect(await outcomeOf(lock.list(), ROUND_MS)).to.equal(true);
   });
 
   it('does not wait for a quarantine', async () => {
