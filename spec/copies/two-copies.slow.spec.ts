@@ -6,7 +6,6 @@ import * as ours from '../../lib';
 import { isTransientOpenError } from '../../lib/quorum/openErrors';
 import { gate } from '../support/gate';
 import { addressesOf, collectWarnings, GENEROUS_TIMEOUTS, LONG, useMasters } from '../support/locks';
-import { until } from '../support/until';
 import { otherCopy } from './otherCopy';
 
 type Copy = typeof ours;
@@ -152,14 +151,14 @@ describe('Two copies of the package', () => {
     });
   });
 
-  it('add up the gauges that they report to the same counters', async () => {
+  it('keep apart the gauges that they report to the same counters', async () => {
     const values: Record<string, number> = {};
     const counters = recordInto(values);
 
-    await lockOf(theirs, { counters }).mutex('first').acquire();
-    await lockOf(ours, { counters }).mutex('second').acquire();
+    await lockOf(theirs, { counters }).open();
+    await lockOf(ours, { counters }).open();
 
-    await until(() => values['redlock.held'] === 2, 'the gauge counts both locks');
+    expect(values).to.include.keys('redlock.lock.held', 'redlock.lock_2.held');
   });
 
   describe('with the Redlock class', () => {

@@ -63,3 +63,16 @@ describe('The last release in the same process', () => {
     expect(noLease.message).not.to.include('another version');
   });
 });
+
+describe('A release without recipes in the same process', () => {
+  it('is named as the reason why no recipe can use its lock', async () => {
+    const lock = new (releasedVersion('481c692').RedisLock)('memory://old');
+    const calls = [
+      () => oncePer(lock.mutex('job'), LONG, () => {}),
+      () => singleFlight(lock, { timeout: LONG })('price', { get: () => null, compute: () => 42 }),
+    ];
+
+    for (const call of calls)
+      expect((await thrownBy(call(), ConfigException, 'BAD_OPTION')).message).to.include('another version');
+  });
+});
