@@ -117,6 +117,12 @@ export class RedisCluster {
    * primary per two node timeouts.
    */
   async failOver(replica: ClusterNode): Promise<void> {
+    await this.promote(replica);
+    await this.waitUntilUp();
+  }
+
+  /** Like {@link failOver}, but does not wait until the other nodes know of it. */
+  async promote(replica: ClusterNode): Promise<void> {
     const hasTakenOver = async (): Promise<boolean> => String(await replica.command('ROLE')).startsWith('master');
     await until(
       async () => {
@@ -129,7 +135,6 @@ export class RedisCluster {
       'the replica has taken over',
       PATIENT_MS,
     );
-    await this.waitUntilUp();
   }
 
   /**

@@ -1,0 +1,82 @@
+import { Cluster, Redis } from 'ioredis';
+import { Redlock, RedisLock, type RedisConnectionConfig, type RedisLockOptions } from '../../lib';
+import { GENEROUS_TIMEOUTS } from '../support/locks';
+import { PATIENT_MS, until } from '../support/until';
+
+/** The TTL of every lock, and the restart guard. No row lasts that long, so neither an expiry nor a quarantine can end in it. */
+export const TTL_MS = 600_000;
+
+/** In a cluster of three primaries, each of these keys belongs to another one. */
+const WARM_UP_KEYS = ['{a}', '{b}', '{c}'];
+
+interface Address {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** One master or one cluster, in the form that `RedisLock` takes, and as a client for the drop-in class. */
+export interface Target {
+  readonly connection: RedisConnectionConfig;
+  createClient(): Redis | Cluster;
+}
+
+export const addressOf = ({ port }: Pick<Address, 'port'>): Address => ({ host: '127.0.0.1', port });
+const format = ({ port }: Pick<Address, 'port'>): string => `127.0.0.1:${port}`;
+
+export const hostAt = (server: Pick<Address, 'port'>): Target => ({
+  connection: addressOf(server),
+  createClient: () => new Redis({ ...addressOf(server), lazyConnect: true }),
+});
+
+export const groupAt = (sentinels: readonly Pick<Address, 'port'>[], name: string): Target => ({
+  connection: { sentinels: sentinels.map(format), master_name: name },
+  createClient: () => new Redis({ sentinels: sentinels.map(addressOf), name, lazyConnect: true }),
+});
+
+export const clusterAt = (nodes: readonly Pick<Address, 'port'>[]): Target => ({
+  connection: { cluster: nodes.map(format) },
+  createClient: () => new Cluster(nodes.map(addressOf), { lazyConnect: true, slotsRefreshTimeout: PATIENT_MS }),
+});
+
+let warmUpCount = 0;
+
+/** Stands for one process of an application. It has a `RedisLock` and a drop-in `Redlock`, each with its own connections. */
+export class Client {
+  readonly lock: RedisLock;
+  readonly redlock: Redlock;
+
+  constructor(targets: readonly Target[], overrides: RedisLockOptions) {
+    const options = { ...GENEROUS_TIMEOUTS, ttl: TTL_MS, restart_guard: TTL_MS, release_on_close: false, ...overrides };
+    this.lock = new RedisLock({ connections: targets.map(({ connection }) => connection), options });
+    const clients = targets.map((target) => target.createClient().on('error', () => {}));
+    this.redlock = new Redlock(clients, { retryCount: 0, options });
+  }
+
+  /** Whether all masters of the `RedisLock` can vote. */
+  get hasAllVotes(): boolean {
+    return this.lock.getStatus().masters.every(({ state }) => state === 'ready');
+  }
+
+  /** Waits until all masters vote, as the manual tells an operator to do between two steps of a procedure. */
+  async waitForAllVotes(): Promise<void> {
+    // The drop-in class has no status, but its locks list the masters that did not grant them.
+    const isGrantedByAll = async (hashTag: string): Promise<boolean> => {
+      const lock = await this.redlock.acquire([`${hashTag}warm-up/${(warmUpCount += 1)}`], TTL_MS);
+      const stats = await lock.attempts.at(-1);
+      await lock.release();
+      return stats?.votesAgainst.size === 0;
+    };
+    for (const hashTag of WARM_UP_KEYS) {
+      await until(() => isGrantedByAll(hashTag), 'all masters vote for the drop-in class', PATIENT_MS);
+    }
+    // This comes last, because the status is out of date until the process has noticed that a server is gone.
+    await until(() => this.hasAllVotes, 'all masters are ready', PATIENT_MS);
+  }
+
+  async close(): Promise<void> {
+    const clients = [...this.redlock.clients] as (Redis | Cluster)[];
+    // `quit` would connect a client that was never used, and would wait for a server that is down.
+    for (const client of clients) Object.assign(client, { quit: () => client.disconnect() });
+    await Promise.all([this.lock.close(null), this.redlock.quit()]);
+  }
+}

@@ -1,0 +1,28 @@
+/** The rows in which healthy masters make the library replace its connections or its scripts. */
+
+import { nextTick } from '../support/fakeTimers';
+import type { RedisServer } from '../support/RedisServer';
+import { CHANGING, describeRow } from './table';
+
+/** @param cause makes the event happen on one master */
+export function describeReconnection(
+  title: string,
+  count: number,
+  cause: (master: RedisServer) => Promise<unknown>,
+): void {
+  describeRow(title, {
+    moments: { 'at once': CHANGING, 'while the library reconnects': CHANGING, afterwards: {} },
+    async setUp(site) {
+      const masters = await site.connectToMasters(count);
+      return async (check) => {
+        await Promise.all(masters.map(cause));
+        let hasEnded = false;
+        const first = check('at once').then(() => (hasEnded = true));
+        // A reconnection takes only a few ticks, and not every event leads to one.
+        while (!hasEnded && site.caller.lock.isReady()) await nextTick();
+        await Promise.all([first, check('while the library reconnects')]);
+        await check('afterwards');
+      };
+    },
+  });
+}
