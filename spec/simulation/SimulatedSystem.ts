@@ -8,7 +8,7 @@ import { Machine } from './environment/Machine';
 import type { SimulatedProcess } from './environment/SimulatedProcess';
 import { Network } from './network/Network';
 import { RecipeCalls } from './RecipeCalls';
-import { canAdopt, FIRST_EXTRA, PLAIN, type Application } from './schedule/Application';
+import { canAdopt, FIRST_EXTRA, GUEST, PLAIN, type Application } from './schedule/Application';
 import { GUARD_MS, type Schedule } from './schedule/Schedule';
 import { MasterSet, type MasterHandle } from './server/MasterSet';
 import { membershipIdsOf } from './server/guardState';
@@ -97,6 +97,11 @@ export class SimulatedSystem {
   /** Whether an application has been started before with its current membership. */
   wasStarted(application: Application): boolean {
     return this.#masterSets.has(this.#idOf(application));
+  }
+
+  /** The applications of the schedule that have been started with their current membership, even if they have exited. */
+  get startedApplications(): readonly Application[] {
+    return (this.schedule.applications ?? [PLAIN]).filter((application) => this.wasStarted(application));
   }
 
   numbersOf({ masters }: Application): readonly number[] {
@@ -239,5 +244,3 @@ const CLUSTER_FAILOVER_GRACE_MS = 15_000;
 const MAX_FAULT_FREE_LATENCY_MS = 1;
 
 const POLL_MS = 500;
-
-const GUEST = 'guest';

@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { DELIBERATE_FAULTS } from './deliberateFaults';
+import { EXEMPTION_CASES } from './exemptionCases';
 import { runTask, SIMULATION_TIMEOUT_MS } from './workerSpecs';
 
 describe('The checkers of the simulation', function () {
@@ -14,5 +15,13 @@ describe('The checkers of the simulation', function () {
     expect(found).to.deep.equal(names);
     const withoutFault = messages.filter(({ kind }) => kind === 'without fault');
     expect(withoutFault).to.deep.equal(names.map((name) => ({ kind: 'without fault', name, violation: null })));
+  });
+
+  it('excuse a known issue only in its situation, and report the same violation outside it', async () => {
+    const messages = await runTask('exemptions');
+    const found = messages.map((message) =>
+      message.kind === 'named' ? [message.name, message.violation?.split(':')[0] ?? null] : message,
+    );
+    expect(found).to.deep.equal(EXEMPTION_CASES.map(({ name, expected }) => [name, expected]));
   });
 });

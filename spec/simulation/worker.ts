@@ -1,4 +1,5 @@
 import { DELIBERATE_FAULTS, scheduleFor, type DeliberateFault } from './deliberateFaults';
+import { EXEMPTION_CASES } from './exemptionCases';
 import { findViolation, shrinkViolation, textOf } from './findViolation';
 import { replacePlatform } from './replacePlatform';
 import type { WorkerMessage } from './runWorker';
@@ -15,6 +16,7 @@ import { topicsOf } from './schedule/topics';
  * - `count FROM COUNT`: counts the violations in the random schedules of every mix
  * - `regressions`: runs the schedules that once produced a violation
  * - `shared`: runs the hand-written schedules for applications that share masters
+ * - `exemptions`: runs the schedules on both sides of each exemption for a known issue
  * - `faults`: finds a seed that exposes each deliberate fault, and reruns that schedule without the fault
  * - `count-faults FROM COUNT`: counts the seeds with which each deliberate fault's own schedule exposes it
  * - `find-fault NUMBER FROM COUNT`: searches for the first random schedule that exposes this deliberate fault
@@ -31,6 +33,8 @@ function main([task = '', ...args]: readonly string[]): void {
       return runNamed(REGRESSIONS);
     case 'shared':
       return runNamed(SHARED_MASTERS);
+    case 'exemptions':
+      return runExemptionCases();
     case 'faults':
       return runFaults();
     case 'count-faults':
@@ -80,6 +84,12 @@ function countViolations(from: number, count: number): void {
 function runNamed(schedules: Readonly<Record<string, Schedule>>): void {
   for (const [name, schedule] of Object.entries(schedules)) {
     send({ kind: 'named', name, violation: textOf(findViolation(schedule)) });
+  }
+}
+
+function runExemptionCases(): void {
+  for (const { name, schedule, ...fault } of EXEMPTION_CASES) {
+    send({ kind: 'named', name, violation: textOf(findViolation(schedule, fault)) });
   }
 }
 
