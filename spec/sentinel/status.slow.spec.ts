@@ -1,6 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
+import type { SentinelGroup } from '../../lib/config/MasterEndpoint';
+import { TopologyWatcher } from '../../lib/master/topology/TopologyWatcher';
 import { useCommand } from '../command/command';
+import { endpointAt } from '../support/endpointAt';
 import { GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
 import { replicate } from '../support/replicate';
@@ -79,6 +82,18 @@ describe('redlock status --all with a Sentinel group among three masters', () =>
 
       expect(code).to.equal(69);
       expect(errors).to.include('failover is in progress');
+    });
+
+    it('asks a leader that is not listed even if the master has only just been located', async () => {
+      const sentinels = [{ host: '127.0.0.1', port: followers[0].port }];
+      const target: SentinelGroup = { kind: 'sentinel', masterName: NAME, sentinels };
+      const watcher = new TopologyWatcher({ ...endpointAt(0), target }, PATIENT_MS, () => {});
+      try {
+        await watcher.locate();
+        expect(await watcher.checkForFailover()).to.equal('in-progress');
+      } finally {
+        await watcher.close();
+      }
     });
 
     it('leaves status without --all, and locking, as they are', async () => {

@@ -15,6 +15,16 @@ describe('SocketConnector', () => {
     expect(connector.firstError).to.have.property('code', 'ERR_TLS_INVALID_PROTOCOL_VERSION');
   });
 
+  it('reports the TCP connection as a step, so that the TLS handshake gets a timeout of its own', async () => {
+    stub(tls, 'connect').callsFake((() => new Socket()) as never);
+    const onNextStep = stub();
+    const socket = await new SocketConnector({ host: 'a.test', port: 1, tls: {}, onNextStep }).connect();
+    socket.emit('connect');
+    socket.destroy();
+
+    expect(onNextStep.callCount).to.equal(1);
+  });
+
   const located = async () => ({ host: 'found.test', port: 2 });
   for (const [title, options, name] of [
     ['the host name', { host: 'a.test' }, 'a.test'],

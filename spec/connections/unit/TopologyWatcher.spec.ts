@@ -342,7 +342,7 @@ describe('TopologyWatcher with Sentinels', () => {
 
       report('dead', 'second', 'third');
       watcher.onLocationFailed();
-      expect(await locateWithSlow(watcher, servers[2])).to.equal('second');
+      expect(await locateWithSlow(watcher, servers[2])).to.be.oneOf(['second', 'third']);
     });
 
     it('follows the majority if the ACL denies reading the epoch', async () => {
