@@ -2,7 +2,7 @@ import type { LookupFunction } from 'node:net';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
-import { Cluster, Redis } from 'ioredis';
+import { Cluster } from 'ioredis';
 import { createClient, createSentinel } from 'redis';
 import { RedisLock } from '../../lib';
 import { blockEventLoop } from '../support/block';
@@ -32,6 +32,16 @@ async function openWhileBusy(lock: RedisLock): Promise<void> {
   await Promise.all([lock.open().finally(() => (isBusy = false)), work()]);
 }
 
+/** Returns a lookup after which the process works for one slice, just when the socket has begun to connect. */
+function stallAfterResolving(...hosts: readonly string[]): LookupFunction {
+  const addresses = hosts.map((address) => ({ address, family: 4 }));
+  return (_name, _options, callback) =>
+    setImmediate(() => {
+      callback(null, addresses);
+      blockEventLoop(SLICE_MS);
+    });
+}
+
 describe('A process that works in slices longer than node_timeout', () => {
   const locks = useLocks();
   const cleanups: (() => unknown)[] = [];
@@ -57,22 +67,9 @@ describe('A process that works in slices longer than node_timeout', () => {
     expect(lock.isOpen()).to.equal(true);
   });
 
-  it('finds the primaries of a cluster', async () => {
-    const { nodes } = await started(RedisCluster.start());
-    const lock = locks.create({ connection: { cluster: nodes.map(({ address }) => address) }, options: OPTIONS });
-    await openWhileBusy(lock);
-
-    expect(lock.isOpen()).to.equal(true);
-  });
-
   it('reaches a host whose name also has an address that does not work', async () => {
     const { port } = await started(RedisServer.start());
-    const addresses = ['127.0.0.1', '127.0.0.2'].map((address) => ({ address, family: 4 }));
-    const lookup: LookupFunction = (_name, _options, callback) =>
-      setImmediate(() => {
-        callback(null, addresses);
-        blockEventLoop(SLICE_MS);
-      });
+    const lookup = stallAfterResolving('127.0.0.1', '127.0.0.2');
     const lock = new RedisLock(createClient({ socket: { host: 'redis.test', port, lookup } }), OPTIONS);
     cleanups.push(() => lock.close());
     await lock.open();
@@ -80,7 +77,7 @@ describe('A process that works in slices longer than node_timeout', () => {
     expect(lock.isOpen()).to.equal(true);
   });
 
-  it("does not wait out its client's connect timeout for a cluster node that cannot be reached", async () => {
+  it("finds a cluster, without waiting out its client's connect timeout for a silent node", async () => {
     const { nodes } = await started(RedisCluster.start());
     const host = '127.0.0.1';
     const seeds = [{ host: 'silent.test', port: 1 }, ...nodes.map(({ port }) => ({ host, port }))];
@@ -113,9 +110,10 @@ describe('A process that works in slices longer than node_timeout', () => {
 
   it("connects although the slices are also longer than its client's connect timeout", async () => {
     const { port } = await started(RedisServer.start());
-    const lock = new RedisLock(new Redis({ host: '127.0.0.1', port, lazyConnect: true, connectTimeout: 120 }), OPTIONS);
+    const socket = { host: 'redis.test', port, lookup: stallAfterResolving('127.0.0.1'), connectTimeout: 120 };
+    const lock = new RedisLock(createClient({ socket }), OPTIONS);
     cleanups.push(() => lock.close());
-    await openWhileBusy(lock);
+    await lock.open();
 
     expect(lock.isOpen()).to.equal(true);
   });

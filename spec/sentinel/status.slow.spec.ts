@@ -1,11 +1,15 @@
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import type { SentinelGroup } from '../../lib/config/MasterEndpoint';
 import { TopologyWatcher } from '../../lib/master/topology/TopologyWatcher';
-import { useCommand } from '../command/command';
+import { type Ended, useCommand } from '../command/command';
 import { endpointAt } from '../support/endpointAt';
 import { GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
+import { removeFolder } from '../support/removeFolder';
 import { replicate } from '../support/replicate';
 import { SentinelServer } from '../support/SentinelServer';
 import { TcpProxy } from '../support/TcpProxy';
@@ -26,7 +30,17 @@ describe('redlock status --all with a Sentinel group among three masters', () =>
       ...servers.slice(2).map(({ port }) => `redis://127.0.0.1:${port}`),
     ].join();
   const start = useCommand(() => urisWith([...followers, linkToLeader]));
+  let folder: string;
 
+  /** Runs the command with timeouts that no busy machine reaches. */
+  function runPatiently(args: readonly string[], sentinels: readonly SentinelServer[]): Promise<Ended> {
+    const file = join(folder, 'config.json');
+    writeFileSync(file, JSON.stringify({ connections: urisWith(sentinels), options: GENEROUS_TIMEOUTS }));
+    return start([...args, '--config', file], '').ended;
+  }
+
+  before(() => (folder = mkdtempSync(join(tmpdir(), 'status-'))));
+  after(() => removeFolder(folder));
   before(async () => {
     const startServer = (): Promise<RedisServer> => RedisServer.start({ args: ARGS });
     servers = await Promise.all([startServer(), startServer(), startServer(), startServer()]);
@@ -78,7 +92,7 @@ describe('redlock status --all with a Sentinel group among three masters', () =>
     });
 
     it('fails even if the leader is not listed', async () => {
-      const { code, errors } = await start(['status', '--all'], urisWith([followers[0]])).ended;
+      const { code, errors } = await runPatiently(['status', '--all'], [followers[0]]);
 
       expect(code).to.equal(69);
       expect(errors).to.include('failover is in progress');
@@ -101,7 +115,7 @@ describe('redlock status --all with a Sentinel group among three masters', () =>
       await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
 
       expect(await lock.tryAcquireLock(null, 'key', LONG)).to.equal(true);
-      expect((await start(['status'], urisWith([leader])).ended).code).to.equal(0);
+      expect((await runPatiently(['status'], [leader])).code).to.equal(0);
     });
   });
 });

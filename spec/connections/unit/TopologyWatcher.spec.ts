@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { createSecureContext } from 'node:tls';
 import { expect } from 'chai';
 import { type SinonFakeTimers, useFakeTimers } from 'sinon';
 import type { HostAndPort, MasterEndpoint, SentinelGroup } from '../../../lib/config/MasterEndpoint';
@@ -353,6 +354,15 @@ describe('TopologyWatcher with Sentinels', () => {
       for (const sentinel of servers) sentinel.state = '-NOPERM this user has no permissions\r\n';
       expect(await locateWithSlow(watcher, servers[2])).to.equal('new');
     });
+  });
+
+  it('cannot rule out a failover while a Sentinel hangs in the TLS handshake', async () => {
+    const target: SentinelGroup = { kind: 'sentinel', masterName: 'm', sentinels: [servers[0].hostAndPort] };
+    const tls = { secureContext: createSecureContext(), servername: null, rejectUnauthorized: true };
+    const watcher = new TopologyWatcher({ ...endpointAt(0), target, tls }, 100, () => {});
+    watchers.push(watcher);
+
+    await until(async () => (await watcher.checkForFailover()) === 'unanswered', 'the Sentinel counts as silent');
   });
 
   it('counts a failover as in progress until it has followed it', async () => {
