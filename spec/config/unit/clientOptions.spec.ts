@@ -1,10 +1,10 @@
 /** The connection options of `ioredis` and `redis` (node-redis), in every place where a user could put them. */
+import { resolve } from 'node:path';
 import { expect } from 'chai';
 import { type ClusterOptions, Redis, type RedisOptions } from 'ioredis';
 import { ConfigException } from 'pip-services4-commons-node';
 import type { RedisClientOptions, RedisClusterOptions, RedisSentinelOptions } from 'redis6';
 import { DropInOptions } from '../../../lib/compat/dropInOptions';
-import { Redlock } from '../../../lib/compat/Redlock';
 import { type LockConfig, parseConfig } from '../../../lib/config/LockConfig';
 import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
 import { resolveMasters } from '../../../lib/config/resolveMasters';
@@ -81,7 +81,7 @@ const CRITICAL = {
   sentinelClientOptions: NODE_REDIS_CLIENT,
 } satisfies Record<string, readonly Example[]>;
 
-/** Their values are functions, which no setting may be. The drop-in class leaves them to the client. */
+/** Their values are functions, which the lock cannot use. */
 const FUNCTIONS = ['Connector', 'dnsLookup', 'resolveSrv'] as const;
 
 /** `name` and `role` matter only with Sentinels, and `protocol` is a version of RESP here. They have their own tests. */
@@ -114,7 +114,7 @@ export const UNLISTED: Record<Exclude<Option, Listed>, never> = {};
 const client = new Redis({ host: 'a', lazyConnect: true });
 function dropIn(settings: Settings): LockConfig {
   const options = new DropInOptions(settings);
-  return parseConfig({ ...options.connectionSettings, connections: [client] }, options.forRedisLock(true));
+  return parseConfig({ ...options.login, connections: [client] }, options.forRedisLock(true));
 }
 
 const PLACES: Readonly<Record<string, (settings: Settings) => LockConfig>> = {
@@ -129,7 +129,6 @@ const PLACES: Readonly<Record<string, (settings: Settings) => LockConfig>> = {
   'among flat options': (options) => parseConfig(ConfigParams.fromValue({ host: 'a', options })),
   'in a credential': (settings) => parseConfig({ host: 'a', credential: { pass: 'x', ...settings } }),
   'in a file': (settings) => parseFile(JSON.stringify({ connections: ['redis://a'], ...settings })),
-  'in the settings of the drop-in class': dropIn,
   'in the options of the drop-in class': (options) => dropIn({ options }),
 };
 
@@ -138,12 +137,16 @@ const masterOf = async (config: LockConfig): Promise<MasterEndpoint> =>
 
 describe('The options of Redis clients', () => {
   for (const [place, parse] of Object.entries(PLACES)) {
-    it(`are applied or rejected ${place}, if they decide the place, the login or TLS`, async () => {
+    it(`are applied, rejected or reported ${place}, if they decide the place, the login or TLS`, async () => {
       const ignored: string[] = [];
       for (const [name, examples] of Object.entries<readonly Example[]>(CRITICAL)) {
         for (const [value, isApplied] of examples) {
           try {
-            if (!isApplied(await masterOf(parse({ [name]: value })))) ignored.push(`${name}: ${JSON.stringify(value)}`);
+            const config = parse({ [name]: value });
+            expect(config.warnings.join()).not.to.include('hunter2');
+            // A setting that asks for TLS must never be passed over with a warning.
+            const isReported = isApplied !== isEncrypted && config.warnings.some((warning) => warning.includes(name));
+            if (!isApplied(await masterOf(config)) && !isReported) ignored.push(`${name}: ${JSON.stringify(value)}`);
           } catch (error) {
             if (!(error instanceof ConfigException)) throw error;
             expect(error.message).not.to.include('hunter2');
@@ -154,29 +157,91 @@ describe('The options of Redis clients', () => {
     });
 
     it(`are tolerated ${place}, if they decide none of these`, async () => {
-      const settings = Object.fromEntries([...HARMLESS, 'name', 'role'].map((name) => [name, 1]));
+      const settings = Object.fromEntries([...HARMLESS, 'name', 'role', 'protocol'].map((name) => [name, 3]));
       expect(await masterOf(parse(settings))).to.include({ address: 'a:6379', db: 0, username: null });
     });
   }
 
-  it('are rejected if they are functions', async () => {
-    for (const name of FUNCTIONS) await configErrorOf(() => parseConfig('redis://a', { [name]: () => {} }));
+  it('are ignored with a warning if they are functions', () => {
+    for (const [place, parse] of Object.entries(PLACES).filter(([title]) => !/flat|file|credential/.test(title))) {
+      for (const name of [...FUNCTIONS, 'retryStrategy'])
+        expect(parse({ [name]: () => {} }).warnings.join(), place).to.include(name);
+      expect(parse({ redisOptions: { retryStrategy: () => 1 } }).warnings.join(), place).to.include('redisOptions');
+    }
   });
 
-  it('are rejected if they name another server of a Sentinel group', async () => {
-    const uri = 'redis+sentinel://a/m';
-    for (const options of [{ name: 'other' }, { role: 'slave' }]) await configErrorOf(() => parseConfig(uri, options));
-    expect(parseConfig(uri, { name: 'm', role: 'master' }).warnings).to.have.length(2);
+  const connections: readonly (readonly [settings: Settings, address: string, db: number])[] = [
+    [{ sentinels: [NODE], name: 'm' }, 'm@b:7000', 0],
+    [{ path: '/run/my redis?.sock', port: 6379 }, '/run/my redis?.sock', 0],
+    [{ path: 'redis.sock' }, resolve('redis.sock'), 0],
+    [{ socket: { path: '/run/redis.sock' } }, '/run/redis.sock', 0],
+    [{ socket: NODE, database: 2 }, 'b:7000', 2],
+    [{ url: 'redis://b/2', database: 2 }, 'b:6379', 2],
+    [{ host: 'b', protocol: 2 }, 'b:6379', 0],
+  ];
+  for (const [settings, address, db] of connections) {
+    it(`make a connection of ${JSON.stringify(settings)}`, async () => {
+      for (const config of [parseConfig(settings), parseConfig([settings])]) {
+        expect(await masterOf(config)).to.include({ address, db });
+        expect(config.warnings.filter((warning) => !warning.includes('port is ignored'))).to.deep.equal([]);
+      }
+    });
+  }
+
+  it("give way to this library's own settings, as they have in earlier releases", async () => {
+    const foreign = { socket: NODE, path: '/run/redis.sock', database: 0 };
+    expect(await masterOf(parseConfig({ host: 'a', db: 1, ...foreign }))).to.include({ address: 'a:6379', db: 1 });
+    const group = { sentinels: [NODE], master_name: 'm', name: 'orders' };
+    expect(await masterOf(parseConfig(group))).to.include({ address: 'm@b:7000' });
+    expect(await masterOf(parseConfig({ url: 'redis://a/1', database: 0 }))).to.include({ db: 1 });
   });
 
-  it('are rejected as a protocol only in a connection, where it names the scheme', async () => {
-    await configErrorOf(() => parseConfig({ host: 'a', protocol: 3 }));
-    expect(parseConfig('redis://a', { protocol: 3 }).warnings).to.have.length(1);
+  it('are rejected if database contradicts the URI or db', async () => {
+    for (const own of [{ url: 'redis://a/1' }, { host: 'a', db: 1 }]) {
+      const { details } = await configErrorOf(() => parseConfig({ ...own, database: 2 }));
+      expect(details.get('key')).to.equal('database');
+    }
+  });
+});
+
+describe('The settings of the drop-in class', () => {
+  const cyclic: Record<string, unknown> = {};
+  for (let index = 0; index < 100; index += 1) cyclic[`self${index}`] = cyclic;
+
+  it('are ignored without a warning if redlock ignores them', async () => {
+    const examples = Object.entries<readonly Example[]>(CRITICAL)
+      .filter(([name]) => !/pass/i.test(name))
+      .flatMap(([name, values]) => values.map(([value]): Settings => ({ [name]: value })));
+    const others = [
+      { redisOptions: cyclic },
+      { credentials: cyclic },
+      { credentials: 'include' },
+      { password: () => 'x' },
+    ];
+    for (const settings of [...examples, ...others, { connection: 'main' }, { quorum: 3 }]) {
+      const config = dropIn(settings);
+      expect(await masterOf(config)).to.include({
+        address: 'a:6379',
+        db: 0,
+        username: null,
+        password: null,
+        tls: null,
+      });
+      expect([config.warnings, config.options.keyPrefix]).to.deep.equal([[], '']);
+    }
   });
 
-  it('are rejected by the constructor of the drop-in class', async () => {
-    for (const settings of [{ db: 2 }, { key_prefix: 'app:' }, { options: { host: 'b' } }] as object[])
-      await configErrorOf(() => new Redlock([client], settings));
+  it('give their login to a client that has none', async () => {
+    const login = { username: 'app', password: 'hunter2' };
+    for (const settings of [
+      login,
+      { credential: login },
+      { credential: () => login },
+      { ...login, credentials: 'x' },
+    ]) {
+      const { username, password } = await masterOf(dropIn(settings));
+      expect([username, password?.reveal()]).to.deep.equal(['app', 'hunter2']);
+    }
   });
 });
 
@@ -208,50 +273,8 @@ describe('A setting outside the connections', () => {
     expect(config.warnings).to.have.length(1);
   });
 
-  const rejected: readonly Settings[] = [
-    { connections: 'rediss://a,redis://b', tls: { rejectUnauthorized: false } },
-    { connections: 'rediss://a?ssl_cert_reqs=required', tls: { rejectUnauthorized: false } },
-    { connections: 'redis://a/2,redis://b', db: 2 },
-    { connections: 'redis://a', credential: { password: 'x' }, options: { password: 'hunter2' } },
-    { connections: 'redis://a', options: { connections: 'redis://b' } },
-    { connections: 'redis://a', host: 'b' },
-    { connections: 'redis://a', 'db:2': null },
-    { connections: [client], 'connections.0.db': 2 },
-    { connection: { host: 'a' }, port: 7000 },
-    { connection: { host: 'a' }, cluster: 'b' },
-    { connection: { uri: 'redis://a', port: 7000 } },
-    { connection: { host: 'a', 'tls:true': null } },
-    { connection: { host: 'a', tsl: true } },
-    { connection: { host: 'a', prot: 7000 } },
-    { connection: { host: 'a', passwrod: 'hunter2' } },
-    { connection: { host: 'a', clusters: 'b' } },
-    { connection: { host: 'a', discoveryKey: 'k' } },
-    { cluster: [{ host: 'a', password: 'hunter2' }] },
-    { host: 'a', credentails: { password: 'hunter2' } },
-  ];
-  for (const [index, settings] of rejected.entries()) {
-    it(`is rejected if it would have no effect: example ${index + 1}`, async () => {
-      const { code, message } = await configErrorOf(() => parseConfig(settings));
-      expect(code).to.equal('BAD_CONNECTION');
-      expect(message).not.to.include('hunter2');
-    });
-  }
-
   it('is rejected if it is a list of further masters in the second argument', async () => {
     expect(await configErrorOf(() => parseConfig('redis://a', ['redis://b']))).to.have.property('code', 'BAD_OPTION');
-  });
-
-  it('is tolerated if the connections use the same value, or if it asks for nothing', () => {
-    const same = { host: 'A', port: 7000, db: 2, username: 'default' };
-    expect(parseConfig('redis://a:7000/2', same).warnings).to.have.length(4);
-    expect(parseConfig(new Redis({ ...same, host: 'a', lazyConnect: true }), same).warnings).to.deep.equal([]);
-    expect(parseConfig('redis://a', { db: 0, cluster: false, tls: false }).warnings).to.have.length(3);
-    expect(parseConfig('redis://a', { tls: { enabled: false, rejectUnauthorized: false } }).warnings).to.have.length(2);
-  });
-
-  it('is tolerated if it is a section of another part of the application', () => {
-    const others = { database: { host: 'b' }, cache: { url: 'redis://b', db: 2 } };
-    expect(parseConfig({ connections: 'redis://a', ...others }).warnings).to.have.length(2);
   });
 });
 
@@ -262,71 +285,71 @@ describe('A connection setting beside a client', () => {
 
   const repeated: readonly (readonly [client: object, settings: Settings])[] = [
     [{ tls }, { tls }],
-    [{ tls }, { tls: true }],
-    [{}, { tls: false }],
-    [{ tls }, { protocol: 'rediss' }],
-    [{ tls, db: 2 }, { redis: { tls, database: 2 } }],
-    [{}, { url: 'redis://A:6379' }],
-    [{ tls, db: 2, password: 'hunter2' }, { uri: 'rediss://:hunter2@a/2' }],
+    [
+      { port: 7000, db: 2 },
+      { host: 'a', port: 7000, redis: { db: 2 } },
+    ],
+    [{ sentinelTLS: { rejectUnauthorized: false } }, { sentinelTLS: { rejectUnauthorized: false } }],
+    [{ database: 2 }, { database: 2 }],
     [{ keyPrefix: 'app:' }, { keyPrefix: 'app:' }],
     [{ keyPrefix: 'app:' }, { prefix: 'app:' }],
     [{ sentinels, name: 'm' }, { sentinels }],
   ];
   for (const [index, [options, settings]] of repeated.entries()) {
-    it(`is tolerated if the client uses its value: example ${index + 1}`, () => {
+    it(`causes no warning if the client has it too: example ${index + 1}`, () => {
       const own = clientWith(options);
-      expect(() => new Redlock([own], settings)).not.to.throw();
       const { warnings, options: parsed } = parseConfig(own, settings);
       expect([warnings, parsed.keyPrefix]).to.deep.equal([[], own.options.keyPrefix]);
     });
   }
 
-  it('is tolerated by the drop-in class if it is a section with functions, or the client itself', () => {
-    const options = { tls: { checkServerIdentity: () => undefined }, retryStrategy: () => 100 };
-    const own = clientWith(options);
-    for (const settings of [options, { redis: options }, { redisOptions: options }, { redis: own }] as object[])
-      expect(() => new Redlock([own], settings)).not.to.throw();
-  });
-
   it('is applied if it is options.key_prefix, even if the client has the same prefix', () => {
     expect(parseConfig(clientWith({ keyPrefix: 'a:' }), { key_prefix: 'a:' }).options.keyPrefix).to.equal('a:a:');
   });
 
+  it('is tolerated if it asks for what the client does under another name', () => {
+    const own = clientWith({ tls, db: 2 });
+    for (const settings of [{ tls: true }, { protocol: 'rediss' }, { database: 2 }, { url: 'rediss://a/2' }])
+      expect(parseConfig(own, settings).warnings).to.have.length(1);
+  });
+
+  it('is rejected if it misspells an option, even if the client was given it too', async () => {
+    for (const settings of [{ restartGuard: 5 }, { key_prefix: 'app:' }]) {
+      const { code } = await configErrorOf(() => parseConfig({ connection: clientWith(settings), ...settings }));
+      expect(code).to.equal('BAD_OPTION');
+    }
+  });
+
   const differing: readonly (readonly [clients: readonly object[], settings: Settings, key: string])[] = [
     [[{}], { tls: true }, 'tls'],
-    [[{}], { tls: { checkServerIdentity: () => undefined } }, 'tls.checkServerIdentity'],
-    [[{}], { protocol: 'rediss' }, 'protocol'],
     [[{}], { scheme: 'rediss' }, 'scheme'],
     [[{}], { redis: { tls: true } }, 'redis.tls'],
-    [[{}], { redis: { db: 2 } }, 'redis.db'],
-    [[{}], { path: '/run/redis.sock' }, 'path'],
-    [[{}], { connections: 'redis://b' }, 'connections'],
-    [[{}], { connection: { host: 'b' } }, 'connection'],
-    [[{ tls }], { tls: { rejectUnauthorized: true } }, 'tls.rejectUnauthorized'],
+    [[{ db: 1 }], { db: 2 }, 'db'],
     [[{ tls }, { host: 'b' }], { tls }, 'tls.ca.0'],
     [[{ tls, sentinels, name: 'm' }], { tls: true }, 'tls'],
-    ...[
-      'redis://b',
-      'redis://a:7000',
-      'redis://a/2',
-      'rediss://a',
-      'redis://:hunter2@a',
-      'redis-cluster://a',
-      'a b',
-    ].map((url) => [[{}], { url }, 'url'] as const),
   ];
   for (const [index, [clients, settings, key]] of differing.entries()) {
-    it(`is rejected by the drop-in class, under the name that the program wrote: example ${index + 1}`, async () => {
-      const { message } = await configErrorOf(() => new Redlock(clients.map(clientWith), settings));
+    it(`is rejected if a client lacks the TLS or the database that it asks for: example ${index + 1}`, async () => {
+      const { message } = await configErrorOf(() => parseConfig({ connections: clients.map(clientWith), ...settings }));
       expect(message.split(' ')[0]).to.equal(key);
-      expect(message).to.include('client');
-      expect(message).not.to.match(/options\.|connections\.0|no connection uses|hunter2/);
+      expect(message).to.include('set it on the client');
     });
   }
 });
 
-describe('A username beside a URI that has only the password', () => {
-  it('is applied', async () => {
-    expect(await masterOf(parseConfig({ uri: 'redis://:p@a', username: 'app' }))).to.include({ username: 'app' });
+describe('A username beside a URI', () => {
+  it('is applied if the URI has only the password', async () => {
+    for (const name of ['username', 'userName'])
+      expect(await masterOf(parseConfig({ uri: 'redis://:p@a', [name]: 'app' }))).to.include({ username: 'app' });
+  });
+
+  it('is ignored if the URI has a whole login', async () => {
+    expect(await masterOf(parseConfig({ uri: 'redis://app:p@a', username: 'default' }))).to.include({
+      username: 'app',
+    });
+  });
+
+  it("is ignored if it has another library's name, and there is no password", async () => {
+    expect(await masterOf(parseConfig({ uri: 'redis://a', userName: 'app' }))).to.include({ username: null });
   });
 });
