@@ -161,6 +161,15 @@ describe('Two copies of the package', () => {
     expect(values).to.include.keys('redlock.lock.held', 'redlock.lock_2.held');
   });
 
+  it('give their instances different owner names', async () => {
+    const owners: unknown[] = [];
+    for (const lock of [lockOf(otherCopy()), lockOf(otherCopy())]) {
+      await lock.mutex('key').withLock(async () => owners.push((await lock.inspect('key')).holders[0]?.owner));
+    }
+
+    expect(new Set(owners).size).to.equal(2);
+  });
+
   describe('with the Redlock class', () => {
     function redlockOf(copy: Copy, options: object = {}): ours.Redlock {
       const client = new Redis(masters[0]?.port ?? 0, '127.0.0.1');
