@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { useFakeTimers, type SinonFakeTimers } from 'sinon';
+import { spy, useFakeTimers, type SinonFakeTimers } from 'sinon';
 import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
 import { type MasterErrorKind, MasterError } from '../../../lib/master/errors';
 import type { Master } from '../../../lib/master/Master';
@@ -60,6 +60,14 @@ describe('Rediscovery', () => {
     const unavailable = new FakeMaster('c', { c: 'unreachable', '1': 'duplicate', '2': 'duplicate' });
     const masters = [new FakeMaster('a'), new FakeMaster('b'), unavailable];
     expect(await rediscover(masters, '1', '2', '3')).to.deep.equal({ addresses: ['a', 'b', '3'], lengths: [] });
+  });
+
+  it('goes on to the other masters if there is no address left for one', async () => {
+    const masters = [new FakeMaster('a', { a: 'unreachable' }), new FakeMaster('b', { b: 'wrong-password' })];
+    const updateEndpoint = spy(masters[1] as FakeMaster, 'updateEndpoint');
+
+    expect((await rediscover(masters, 'b')).addresses).to.deep.equal(['a', 'b']);
+    expect(updateEndpoint.called).to.equal(true);
   });
 
   it('resumes after fake timers were restored', async () => {

@@ -490,4 +490,20 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     spec: 'spec/recovery/unit/copyClaim.spec.ts',
     title: 'stays with one process during a long scan',
   },
+  {
+    bug: 'a source counts although it has rejected the note',
+    file: 'lib/admission/GuardStore.ts',
+    text: "(result) => (result.status === 'fulfilled' ? (result.value ?? []) : [])",
+    replacement: "(result, index) => (result.status === 'fulfilled' ? (result.value ?? []) : peers[index])",
+    spec: 'spec/recovery/unit/steps.spec.ts',
+    title: 'takes no source that has rejected the note',
+  },
+  {
+    bug: 'a heartbeat hides a stall',
+    file: 'lib/admission/Admission.ts',
+    text: 'if (this.owner.detectStall()) return;',
+    replacement: '',
+    spec: 'spec/recovery/unit/Admission.spec.ts',
+    title: 'sends no heartbeat after a stall',
+  },
 ];

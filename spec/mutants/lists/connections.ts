@@ -34,4 +34,28 @@ export const CONNECTION_MUTANTS: readonly Mutant[] = [
     spec: 'spec/connections/unit/StallGuard.spec.ts',
     title: 'count only once the last master has replied',
   },
+  {
+    bug: 'the proof of a previous connection is used on the next',
+    file: 'lib/master/Master.ts',
+    text: 'proof !== null && !signal.aborted',
+    replacement: 'proof !== null',
+    spec: 'spec/connections/unit/preparation.spec.ts',
+    title: 'does not use the new proof on a later connection',
+  },
+  {
+    bug: 'a withdrawn acquire is sent again after NOSCRIPT',
+    file: 'lib/master/connection/Connection.ts',
+    text: 'if (!isWanted(false)) throw this.#withdrawnError();\n    if (isReplaced)',
+    replacement: 'if (isReplaced)',
+    spec: 'spec/connections/repeated-scripts.spec.ts',
+    title: 'after NOSCRIPT if its caller has withdrawn it',
+  },
+  {
+    bug: 'a single node makes a process follow another cluster',
+    file: 'lib/master/topology/ClusterNodes.ts',
+    text: 'if (this.#nodeIds.length > 0 && !hasMajority) return [];',
+    replacement: '',
+    spec: 'spec/cluster/unit/ClusterSource.spec.ts',
+    title: 'are taken for a new cluster only after a long silence',
+  },
 ];

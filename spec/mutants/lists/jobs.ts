@@ -98,4 +98,12 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     spec: 'spec/jobs/unit/RunOnce.spec.ts',
     title: 'does not skip it if another outage came between',
   },
+  {
+    bug: 'a quarantine ends although its copy was interrupted',
+    file: 'lib/admission/Recovery.ts',
+    text: 'results.includes(false) || ',
+    replacement: '',
+    spec: 'spec/recovery/unit/steps.spec.ts',
+    title: 'if the copy of the run markers is interrupted',
+  },
 ];

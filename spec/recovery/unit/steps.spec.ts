@@ -20,6 +20,7 @@ import {
   type GuardState,
   type MembershipEntry,
 } from '../../../lib/protocol/guardRecord';
+import { READ_GUARD } from '../../../lib/protocol/guardScripts';
 import { buildGuardState, LEGACY, OTHER, OWN, ownMembership } from './guardStates';
 import { CLOCK_MS, entryOfAge, RecordKeeper } from './RecordKeeper';
 
@@ -84,6 +85,12 @@ describe('A recovery', () => {
     recovery.wake();
     await stepping;
     return Object.entries(a.guardState?.entries ?? {}).flatMap(([id, { status }]) => (status === 'admitted' ? id : []));
+  }
+
+  /** Lets the quarantine pass that a previous step has started. */
+  async function waitOutQuarantine(): Promise<void> {
+    await read(a);
+    clock.tick(1.05 * MEMBERSHIP.guardMs);
   }
 
   describe('does not bootstrap empty masters', () => {
@@ -178,6 +185,26 @@ describe('A recovery', () => {
       });
     }
 
+    it('takes no source that has rejected the note', async () => {
+      const full = c.connect();
+      const runScript: typeof full.runScript = (script, keys, args) =>
+        script === READ_GUARD
+          ? c.runScript(script, keys, args)
+          : Promise.reject(new MasterError('C', 'out-of-memory', 'OOM'));
+      await store.refresh({ ...full, runScript });
+
+      expect(await step()).to.eql([]);
+      expect(copy.called).to.equal(false);
+    });
+
+    it('that keeps failing gives way to the end of the quarantine', async () => {
+      copy.rejects(new MasterError(b.address, 'no-permission', 'SCAN is denied'));
+      expect(await step()).to.eql([]);
+      await waitOutQuarantine();
+
+      expect(await step()).to.eql([OWN]);
+    });
+
     it('notes the ballot for every entry of a source', async () => {
       await step();
       const { entries, vectors } = b.guardState as GuardState;
@@ -238,8 +265,7 @@ describe('A recovery', () => {
     admit(b);
     await read(b);
     await step();
-    await read(a);
-    clock.tick(1.05 * MEMBERSHIP.guardMs);
+    await waitOutQuarantine();
     copy.onFirstCall().callsFake(async () => {
       a.claim = encodeClaim({ processId: crypto.randomUUID(), stepMs: 0, renewedAt: hostTimestamp() });
       throw new MasterError(b.address, 'no-permission', 'SCAN is denied');
@@ -249,6 +275,39 @@ describe('A recovery', () => {
 
     a.claim = null;
     expect(await step()).to.eql([OWN]);
+  });
+
+  describe('at the end of a quarantine', () => {
+    beforeEach(async () => {
+      admit(b);
+      await read(b);
+      await step();
+      await waitOutQuarantine();
+    });
+
+    it('does not admit the master if the copy of the run markers is interrupted', async () => {
+      copy.onFirstCall().resolves(false);
+
+      expect([await step(), await step()]).to.eql([[], [OWN]]);
+    });
+
+    it('copies the run markers of our key prefix if the ACL denies the other keys', async () => {
+      copy.onFirstCall().rejects(new MasterError(b.address, 'no-permission', 'NOPERM No permissions to access a key'));
+
+      expect([await step(), await step()]).to.eql([[], [PREFIX]]);
+      expect(copy.args.map(([, { entryId }]) => entryId as string)).to.eql([OWN, PREFIX]);
+    });
+
+    it('waits for a source that is still in its own admission, and then copies all locks', async () => {
+      admit(c);
+      c.state.kind = 'connecting';
+      await read(c);
+      expect(await step()).to.eql([]);
+
+      c.state.kind = 'ready';
+      expect(await step()).to.eql([OWN]);
+      expect(copy.lastCall.args[2]).to.have.members([b, c]);
+    });
   });
 
   describe('takes over an admission in format 1', () => {
