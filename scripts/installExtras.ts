@@ -5,7 +5,7 @@
  */
 import { execSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 
 const ROOT = join(__dirname, '..');
 const EXTRAS = join(ROOT, 'extras');
@@ -35,7 +35,9 @@ function link(): void {
     const path = join(ROOT, 'node_modules', name);
     mkdirSync(dirname(path), { recursive: true });
     rmSync(path, { recursive: true, force: true });
-    symlinkSync(join(EXTRAS, 'node_modules', name), path, 'junction');
+    // The link is relative, or a copy of the checkout would load the packages of the original. On Windows, Node makes it
+    // absolute, as a junction requires.
+    symlinkSync(relative(dirname(path), join(EXTRAS, 'node_modules', name)), path, 'junction');
   }
 }
 
