@@ -147,6 +147,18 @@ describe('A call, while its process restores the masters that it needs for a quo
     expect(performance.now() - startedMs).to.be.above(500);
   });
 
+  it('fails as soon as the master has no memory for the copy', async () => {
+    const lock = await masters.open({ quorum: 3 });
+    stub(LockCopier.prototype, 'copy').callsFake(async ({ master, signal }) => {
+      await sleep(1_000, signal);
+      throw new MasterError(master.address, 'out-of-memory', 'has reached its maxmemory');
+    });
+    restartEmpty(masters.all[2]);
+    await masters.advanceUntil(() => lock.getStatus().masters[2]?.state === 'recovering');
+
+    expect(await outcomeOf(lock.tryAcquireLock(null, 'key', GUARD_MS), 1_000 + ROUND_MS)).to.equal('NO_QUORUM');
+  });
+
   it('does not wait for a master that the quorum can do without', async () => {
     const lock = await masters.open();
     slowDownCopies(COPY_MS);
