@@ -65,7 +65,7 @@ const REJECTED: Readonly<Record<string, readonly [text: string, named: string]>>
  * belongs to the interface of its section.
  */
 const TYPES: Readonly<Record<string, readonly string[]>> = {
-  RedisConnectionConfig: CONNECTION_KEYS.filter((key) => !key.includes('.')),
+  RedisConnectionConfig: [...CONNECTION_KEYS.filter((key) => !key.includes('.')), 'path', 'socket', 'database', 'name'],
   RedisTlsConfig: CONNECTION_KEYS.filter((key) => key.startsWith('tls.')).map((key) => key.slice('tls.'.length)),
   RedisCredentialConfig: CREDENTIAL_KEYS,
   RedisLockOptions: [...OPTION_KEYS, 'logger', 'counters'],

@@ -222,7 +222,9 @@ describe('A Redis Cluster in a configuration', () => {
   for (const key of ['clusters', 'Cluster', 'clutser']) {
     it(`is suggested for the unknown setting ${key}`, async () => {
       const warning = `connection.${key} is not a known setting and is ignored: did you mean \`connection.cluster\`?`;
-      expect(() => parseConfig({ connection: { host: 'a', [key]: 'b' } })).to.throw('Use connection.cluster');
+      expect(parseConfig({ connection: { host: 'a', [key]: 'b' } }).warnings).to.deep.equal([
+        `${warning} The locks are in database 0 of a:6379`,
+      ]);
       const error = await configErrorOf(() => parseConfig({ connection: { [key]: 'b' } }));
       expect(error.message).to.equal(
         `connection.host is missing. Set one of host, uri, cluster, sentinels or discovery_key. ${warning}`,
@@ -230,8 +232,8 @@ describe('A Redis Cluster in a configuration', () => {
     });
   }
 
-  it('is rejected at the top level if connections is set', async () => {
-    const error = await configErrorOf(() => parseConfig({ cluster: 'a', connections: ['redis://b'] }));
-    expect([error.code, error.details.get('key')]).to.deep.equal(['BAD_CONNECTION', 'cluster']);
+  it('is ignored with a warning at the top level if connections is set', () => {
+    const { warnings } = parseConfig({ cluster: 'a', connections: ['redis://b'] });
+    expect(warnings.join()).to.match(/^cluster at the top level is ignored.*database 0 of b:6379$/);
   });
 });

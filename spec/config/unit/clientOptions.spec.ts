@@ -196,6 +196,11 @@ describe('The options of Redis clients', () => {
     expect(await masterOf(parseConfig({ url: 'redis://a/1', database: 0 }))).to.include({ db: 1 });
   });
 
+  it('do not turn TLS on with a socket section in which it is off', async () => {
+    const config = parseConfig({ socket: { ...NODE, servername: 'b' } });
+    expect(await masterOf(config)).to.include({ address: 'b:7000', tls: null });
+  });
+
   it('are rejected if database contradicts the URI or db', async () => {
     for (const own of [{ url: 'redis://a/1' }, { host: 'a', db: 1 }]) {
       const { details } = await configErrorOf(() => parseConfig({ ...own, database: 2 }));
@@ -291,6 +296,8 @@ describe('A connection setting beside a client', () => {
     ],
     [{ sentinelTLS: { rejectUnauthorized: false } }, { sentinelTLS: { rejectUnauthorized: false } }],
     [{ database: 2 }, { database: 2 }],
+    [{}, { tls: { host: 'a' } }],
+    [{ username: 'app' }, { username: 'app' }],
     [{ keyPrefix: 'app:' }, { keyPrefix: 'app:' }],
     [{ keyPrefix: 'app:' }, { prefix: 'app:' }],
     [{ sentinels, name: 'm' }, { sentinels }],

@@ -15,6 +15,7 @@ describe('A setting that nothing reads', () => {
   const places: readonly (readonly [settings: Settings, key: string, place: string])[] = [
     [{ connection, options: { db_num: 2 } }, 'options.db_num', IN_DATABASE],
     [{ connection, options: { dbIndex: 2 } }, 'options.dbIndex', IN_DATABASE],
+    [{ connection, discovery_key: 'k' }, 'discovery_key', IN_DATABASE],
     [{ connection, port: 3000 }, 'port', IN_DATABASE],
     [{ connection, url: 'redis://:hunter2@b' }, 'url', IN_DATABASE],
     [{ connection, restUrl: 'https://b' }, 'restUrl', IN_DATABASE],
@@ -23,7 +24,7 @@ describe('A setting that nothing reads', () => {
     [{ connection, db: 1 }, 'db', IN_DATABASE],
     [{ connection, database: 'orders' }, 'database', IN_DATABASE],
     [{ connection, db: { host: 'pg' } }, 'db.host', IN_DATABASE],
-    [{ connection, options: { port: 6379 } }, 'options.port', IN_DATABASE],
+    [{ connection: 'redis://a:7000', options: { port: 6379 } }, 'options.port', 'in database 0 of a:7000'],
     [{ connection, credential: { password: 'p', port: 7000 } }, 'credential.port', IN_DATABASE],
     [{ connection: { uri: connection, port: 7000 } }, 'connection.port', IN_DATABASE],
     [{ connection: { uri: connection, prot: 7000 } }, 'connection.prot', IN_DATABASE],
