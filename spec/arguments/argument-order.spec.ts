@@ -44,6 +44,18 @@ describe('Arguments in the order that the redlock package uses', () => {
     });
   }
 
+  it('are answered with the form for a mutex if withLock gets a key and a callback', async () => {
+    for (const call of [
+      () => lock.withLock('a', untyped(callback), untyped(undefined), untyped(undefined)),
+      () => lock.withLock('a', untyped(1000), untyped(callback), untyped(undefined)),
+      () => lock.withLock(untyped(['a', 'b']), untyped(callback), untyped(undefined), untyped(undefined)),
+    ]) {
+      const { message } = await thrownBy(call(), BadRequestException, 'BAD_KEY');
+
+      expect(message).to.include('lock.mutex(key).withLock(work)');
+    }
+  });
+
   it('are not suspected when the key is simply a number', async () => {
     for (const call of [
       () => lock.acquireLock('trace', untyped(17), 1000),
