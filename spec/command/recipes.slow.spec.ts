@@ -87,6 +87,8 @@ describe('The documented uses of the redlock command', function () {
       );
     }
     expect(valueIn(example('nightly-report.timer'), 'OnCalendar')).to.match(/^\*-\*-\* \d\d:\d\d:\d\d$/);
+    // A unit without this setting cannot be enabled, so it would not start after a reboot.
+    expect(valueIn(example('billing.service'), 'WantedBy')).to.equal('multi-user.target');
     expect(cronJob.spec.schedule).to.match(/^\d+ \d+ \* \* \*$/);
     expect(command.every((word) => typeof word === 'string')).to.equal(true);
   });
