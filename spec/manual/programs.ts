@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, execFile, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -85,8 +85,7 @@ export class Programs {
    * @throws Error with the program's output if the program fails or does not exit
    */
   async run(block: Block): Promise<Run> {
-    const program = this.pathOf(block).replace(/\.mts$/, '.mjs');
-    const { stdout, stderr } = await promisify(execFile)(process.execPath, [program], {
+    const { stdout, stderr } = await promisify(execFile)(process.execPath, [this.bundleOf(block)], {
       cwd: this.folder,
       // Test runners set NODE_ENV. Without it, the example that uses `memory://` would print a warning.
       env: { ...process.env, NODE_ENV: 'test' },
@@ -96,12 +95,21 @@ export class Programs {
     return { output: stdout.trimEnd().split('\n'), errors: stderr };
   }
 
+  /** Starts a block that `build` has bundled. The caller has to end the process. */
+  start(block: Block): ChildProcessWithoutNullStreams {
+    return spawn(process.execPath, [this.bundleOf(block)], { cwd: this.folder });
+  }
+
   remove(): void {
     rmSync(this.folder, { recursive: true, force: true });
   }
 
   private pathOf({ file, line }: Block): string {
     return join(this.folder, `${basename(file, '.md')}-${line}.mts`);
+  }
+
+  private bundleOf(block: Block): string {
+    return this.pathOf(block).replace(/\.mts$/, '.mjs');
   }
 
   private write(block: Block): string {

@@ -1,0 +1,158 @@
+/** Runs each recipe for shutting down in a process of its own, and signals that process while it has work in progress. */
+import type { ChildProcessWithoutNullStreams } from 'node:child_process';
+import { once } from 'node:events';
+import { Agent, get, type IncomingMessage } from 'node:http';
+import { text as readText } from 'node:stream/consumers';
+import { expect } from 'chai';
+import { freePort } from '../support/freePort';
+import { GENEROUS_TIMEOUTS, useMasters } from '../support/locks';
+import { limitToBeat, PATIENT_MS, until } from '../support/until';
+import { blocksOf, pageAt } from './pages';
+import { Programs } from './programs';
+
+/** Fastify's default. A service that waits for its keep-alive connections exits only after this time. */
+const KEEP_ALIVE_MS = 72_000;
+
+const OPTIONS = JSON.stringify({ ...GENEROUS_TIMEOUTS, ttl: 600_000, restart_guard: 600_000 });
+
+/**
+ * Defines `pay`, whose callers queue for one lock. The first holds it until after the signal, so the others are still
+ * waiting when the shutdown begins.
+ */
+const WORK = `
+const signalled = new Promise((resolve) => process.once('SIGTERM', resolve));
+const pay = (lock) => {
+  console.log('called');
+  return lock.mutex('account', { timeout: Infinity }).withLock(async () => {
+    await signalled;
+    return new Promise((resolve) => setTimeout(resolve, 100, 'paid'));
+  });
+};`;
+
+/** Returns the code block of a page that handles SIGTERM. */
+const recipeOn = (file: string): string =>
+  blocksOf(pageAt(file)).find(({ text }) => text.includes("'SIGTERM'"))?.text ?? expect.fail(`${file} has no recipe`);
+
+/** Returns the part of a recipe that comes before its demonstration. */
+function partBefore(recipe: string, marker: string): string {
+  expect(recipe).to.include(marker);
+  return recipe.slice(0, recipe.indexOf(marker));
+}
+
+describe('The recipe for shutting down', function () {
+  this.timeout(300_000);
+  const masters = useMasters(1);
+  let programs: Programs;
+  let child: ChildProcessWithoutNullStreams;
+  let agent: Agent;
+  let output: string;
+
+  beforeEach(() => {
+    programs = new Programs();
+    agent = new Agent({ keepAlive: true });
+  });
+  afterEach(() => {
+    child.kill('SIGKILL');
+    agent.destroy();
+    programs.remove();
+  });
+
+  const createLock = (): string => `
+    import { campaign, Context, isLockError, RedisLock } from 'pip-services4-redlock-node';
+    import { setTimeout as sleep } from 'node:timers/promises';
+    const lock = new RedisLock('${masters[0]?.uri}', ${OPTIONS});`;
+
+  function start(...parts: readonly string[]): void {
+    const block = { file: 'service.md', language: 'ts', line: 1, text: parts.join('\n') };
+    programs.build([block]);
+    child = programs.start(block);
+    output = '';
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)));
+  }
+
+  const printed = (word: string, times = 1): Promise<void> =>
+    until(() => output.split(word).length > times, `the process prints "${word}"`, PATIENT_MS);
+
+  const isLocked = async (): Promise<boolean> => (await masters[0]?.command('EXISTS', 'account')) === 1;
+
+  /** Sends the signal once the lock is held, and returns how the process has ended. */
+  async function stopWith(signal: NodeJS.Signals): Promise<number | string | null> {
+    await until(isLocked, 'the lock is held', PATIENT_MS);
+    const closed = once(child, 'close');
+    child.kill(signal);
+    const ending = (): number | string | null => child.exitCode ?? child.signalCode;
+    await until(() => ending() !== null, 'the process exits', limitToBeat(KEEP_ALIVE_MS));
+    await closed;
+    expect(await isLocked(), 'the lock is still held').to.equal(false);
+    return ending();
+  }
+
+  async function expectRequestsToFinish(port: number): Promise<void> {
+    await printed('listening');
+    const request = (): Promise<string> =>
+      new Promise<IncomingMessage>((resolve, reject) => {
+        get({ host: '127.0.0.1', port, path: '/pay', agent }, resolve).on('error', reject);
+      }).then(readText, String);
+    const responses = Promise.all([request(), request(), request()]);
+    await printed('called', 3);
+
+    expect(await stopWith('SIGTERM'), output).to.equal(0);
+    expect(await responses).to.deep.equal(['paid', 'paid', 'paid']);
+  }
+
+  it('a server of node:http answers the requests on its keep-alive connections, and exits', async () => {
+    const port = await freePort();
+    const server = `
+      import { createServer } from 'node:http';
+      const server = createServer({ keepAliveTimeout: ${KEEP_ALIVE_MS} }, (_request, response) => {
+        pay(lock).then((result) => response.end(result), (error) => response.end(error.code));
+      }).listen(${port}, '127.0.0.1', () => console.log('listening'));`;
+    start(createLock(), WORK, server, recipeOn('docs/locks.md'));
+
+    await expectRequestsToFinish(port);
+  });
+
+  it('a Fastify service answers the requests on its keep-alive connections, and exits', async () => {
+    const port = await freePort();
+    const listen = `
+      app.get('/pay', () => pay(lock));
+      await app.listen({ port: ${port}, host: '127.0.0.1' });
+      console.log('listening');`;
+    start(createLock(), WORK, partBefore(recipeOn('docs/recipes.md'), '// A real service'), listen);
+
+    await expectRequestsToFinish(port);
+  });
+
+  it('a NestJS application lets the holder finish, and exits', async () => {
+    const recipe = partBefore(pageAt('examples/recipes/nestjs.mts').text, 'const orders')
+      .replace('6381', String(masters[0]?.port))
+      .replace('new Locks(redis)', `new Locks(redis, ${OPTIONS})`);
+    start(recipe, WORK, 'console.log(await pay(app.get(Locks)));');
+
+    // After its hooks, Nest ends the process with the signal that it has received.
+    expect(await stopWith('SIGTERM'), output).to.equal('SIGTERM');
+    expect(output).to.equal('called\npaid\n');
+  });
+
+  it('a leader gives up its lock, and exits', async () => {
+    const recipe = recipeOn('docs/jobs.md').replace("'billing'", "'account'");
+    start(createLock(), recipe.replace(/^.*process\.kill.*$/m, ''));
+    await printed('leading');
+
+    expect(await stopWith('SIGTERM'), output).to.equal(0);
+  });
+
+  for (const signal of ['SIGTERM', 'SIGINT'] as const) {
+    it(`a Pip.Services container releases its locks on ${signal}, and exits`, async () => {
+      // This package does not depend on ProcessContainer. Like that class, the stand-in exits at once on Ctrl+C.
+      const container = `
+        const container = {
+          run: () => process.on('SIGINT', () => process.exit(1)),
+          close: (context) => lock.close(context),
+        };`;
+      start(createLock(), container, recipeOn('docs/pip-services.md'), "await lock.mutex('account').acquire();");
+
+      expect(await stopWith(signal), output).to.equal(0);
+    });
+  }
+});
