@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import ts from 'typescript';
 import * as library from '../../lib';
-import { codeIn, PAGES, ROOT } from './pages';
+import { codeIn, PAGES, ROOT, tableOf } from './pages';
 
 const PAGE = PAGES.find(({ file }) => file === 'docs/api.md')?.text ?? '';
 
@@ -42,11 +42,22 @@ describe('The index of the API', function () {
   }
 
   it('lists exactly the options of a mutex', () => {
-    const section = PAGE.split(/^## /m).find((text) => text.startsWith('Lock options')) ?? '';
-    const others = ['mutex', 'readWriteLock', 'MutexOptions', 'BAD_OPTION'];
+    const options = tableOf(PAGES, 'Option', 'Default', 'Meaning').flatMap((row) => codeIn(row['Option'] ?? ''));
 
-    expect(codeIn(section)).to.have.members([...publicMembersOf('MutexOptions'), ...others]);
+    expect(options).to.have.members([...publicMembersOf('MutexOptions')]);
   });
+
+  for (const [call, typeName] of [
+    ['lease.release()', 'ReleaseOutcome'],
+    ['lock.getStatus()', 'LockStatus'],
+  ] as const) {
+    it(`lists exactly the fields that ${call} returns`, () => {
+      const row = tableOf(PAGES, 'Call', 'Result').find((each) => each['Call'] === `\`${call}\``);
+      const [fields = ''] = codeIn(row?.['Result'] ?? '');
+
+      expect(fields.match(/\w+/g)).to.have.members([...publicMembersOf(typeName)]);
+    });
+  }
 
   it('mentions every exported value', () => {
     const isMentioned = (name: string): boolean => new RegExp(`\`${name}\\b`).test(PAGE);

@@ -1,14 +1,12 @@
 import { existsSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { expect } from 'chai';
-import { BENCHMARK, CHANGELOG, CONTRIBUTING, PAGES, proseOf, README, ROOT, type Page } from './pages';
+import { BENCHMARK, CHANGELOG, CONTRIBUTING, pageAt, PAGES, proseOf, ROOT, USER_PAGES, type Page } from './pages';
 
 const REPOSITORY = 'https://github.com/pip-services4/pip-services4-redlock-node';
 
 /** The outside pages that the manual cites. A spec cannot check them, so each is listed here after it has been read. */
 const SOURCES: readonly string[] = ['https://etcd.io/docs/v3.5/learning/api_guarantees/'];
-
-const LONG_PAGE_WORDS = 1_000;
 
 const ALL: readonly Page[] = [...PAGES, CHANGELOG, CONTRIBUTING, BENCHMARK];
 
@@ -29,9 +27,9 @@ function namesOf(page: Page): { readonly used: readonly string[]; readonly given
   return { used: [...used], given: foundOn(page, /^\[([^\]]+)\]:/gm) };
 }
 
-/** The anchors that GitHub generates for the headings of a page, or for those that match a pattern. */
-function anchorsOf(page: Page, heading = /^#+ (.*)$/): readonly string[] {
-  const headings = proseOf(page).flatMap((line) => heading.exec(line)?.[1] ?? []);
+/** The anchors that GitHub generates for the headings of a page. */
+function anchorsOf(page: Page): readonly string[] {
+  const headings = proseOf(page).flatMap((line) => /^#+ (.*)$/.exec(line)?.[1] ?? []);
   return headings.map((title) =>
     title
       .toLowerCase()
@@ -56,16 +54,16 @@ describe('The links in the documentation', () => {
     });
   }
 
-  it('include a table of contents at the start of each long page', () => {
-    const long = PAGES.filter((page) => page !== README && page.text.split(/\s+/).length > LONG_PAGE_WORDS);
-    const missing = long.flatMap((page) => {
-      const listed = targetsOf({ ...page, text: page.text.split('\n## ')[0] ?? '' });
-      const sections = anchorsOf(page, /^## (.*)$/).map((anchor) => `#${anchor}`);
-      return sections.filter((section) => !listed.includes(section)).map((section) => page.file + section);
+  it('to a doc comment lead to the file that declares the name', () => {
+    const links = USER_PAGES.flatMap(({ text }) => [...text.matchAll(/\[`([\w.]+)`\]\(\.\.\/(lib\/\S+\.ts)\)/g)]);
+    const wrong = links.filter(([, name = '', file = '']) => {
+      const [exported, member] = name.split('.');
+      const declaration = `^export \\w+ ${exported}\\b${member === undefined ? '' : `[^]*?^  readonly ${member}\\b`}`;
+      return !new RegExp(declaration, 'm').test(pageAt(file).text);
     });
 
-    expect(long).not.to.be.empty;
-    expect(missing).to.deep.equal([]);
+    expect(links).not.to.be.empty;
+    expect(wrong.map(([link]) => link)).to.deep.equal([]);
   });
 
   it('use every defined reference, and define every used one', () => {

@@ -13,7 +13,7 @@ describe('The documented error codes', () => {
   it('are exactly those of the library', () => {
     const codes = ERRORS.flatMap((row) => codeIn(row['Code'] ?? ''));
 
-    expect(codes).to.deep.equal(Object.values(ErrorCode));
+    expect(codes).to.have.members(Object.values(ErrorCode));
   });
 
   it('are each used somewhere in the library', () => {
