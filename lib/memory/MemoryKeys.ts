@@ -1,6 +1,7 @@
 /** The lock keys of a `memory://` master: who holds each key, and until when. */
 import { RESERVED_PREFIX } from '../protocol/constants';
 import { kindOf } from '../protocol/lockKinds';
+import { ShortLivedMap } from '../time/ShortLivedMap';
 import { ForwardClock } from '../time/Stopwatch';
 
 /** One token on a key. As on a real master, a reservation is stored in place of a token. */
@@ -19,7 +20,7 @@ export function isReadHolder(holder: KeyHolder): boolean {
 
 /** Keys expire lazily, when they are read, so a `memory://` master needs no timers. */
 export class MemoryKeys {
-  readonly #holders = new Map<string, readonly KeyHolder[]>();
+  readonly #holders = new ShortLivedMap<string, readonly KeyHolder[]>();
   readonly #clock = new ForwardClock();
 
   /** All keys, including some that have expired. */
