@@ -5,10 +5,11 @@ import { Redis } from 'ioredis';
 import { Mutex, RedlockMutex } from 'redis-semaphore';
 import Redlock from 'redlock';
 import type * as library from '../lib';
-import type { Master } from '../spec/support/Master';
 import type { Contender } from './measure';
 
 const TTL_MS = 10_000;
+
+const work = async (): Promise<void> => {};
 
 /** The directory of this version. */
 export const THIS_VERSION = join(__dirname, '..');
@@ -48,28 +49,47 @@ export async function facade(masters: readonly Endpoint[], version = THIS_VERSIO
   };
 }
 
-/** The `redlock` package by itself, with one ioredis client per master. */
-export async function redlockAlone(masters: readonly Endpoint[]): Promise<Contender> {
-  const clients = masters.map(({ host, port }) => new Redis({ host, port }));
-  await Promise.all(clients.map((client) => client.ping()));
-  // The cast is needed because redlock's types refer to an older ioredis.
-  const redlock = new Redlock(clients as never, { retryCount: 0 });
+/** This library, through `withLock`. */
+export async function withLock(masters: readonly Endpoint[]): Promise<Contender> {
+  const lock = await openLock(masters);
   return {
-    name: 'redlock alone',
-    pair: async (key) => {
-      const lock = await redlock.acquire([key], TTL_MS);
-      await lock.release();
-    },
-    close: () => closeAll(clients),
+    name: 'this library',
+    pair: (key) => lock.mutex(key, { ttl: TTL_MS }).withLock(work),
+    close: () => lock.close('bench'),
   };
 }
 
-/** The `redis-semaphore` package: its `Mutex` on one master, and its `RedlockMutex` on several. */
-export async function redisSemaphore(masters: readonly Master[]): Promise<Contender> {
-  const clients = masters.map(({ host, port }) => new Redis({ host, port }));
-  await Promise.all(clients.map((client) => client.ping()));
-  // Like the other contenders, it makes one attempt and does not renew the lock.
-  const options = { lockTimeout: TTL_MS, acquireAttemptsLimit: 1, refreshInterval: 0 };
+/** The `redlock` package by itself, with one ioredis client per master. */
+export function redlockAlone(masters: readonly Endpoint[]): Promise<Contender> {
+  return redlockWith(masters, async (redlock, key) => {
+    const lock = await redlock.acquire([key], TTL_MS);
+    await lock.release();
+  });
+}
+
+/** The `redlock` package, through `using`. */
+export function redlockUsing(masters: readonly Endpoint[]): Promise<Contender> {
+  return redlockWith(masters, (redlock, key) => redlock.using([key], TTL_MS, work));
+}
+
+async function redlockWith(
+  masters: readonly Endpoint[],
+  pair: (redlock: Redlock, key: string) => Promise<void>,
+): Promise<Contender> {
+  const clients = await connectAll(masters);
+  // The cast is needed because redlock's types refer to an older ioredis.
+  const redlock = new Redlock(clients as never, { retryCount: 0 });
+  return { name: 'redlock alone', pair: (key) => pair(redlock, key), close: () => closeAll(clients) };
+}
+
+/**
+ * The `redis-semaphore` package: its `Mutex` on one master, and its `RedlockMutex` on several.
+ *
+ * @param isRenewed whether the lock is set up for renewal, like those of `withLock` and `using`
+ */
+export async function redisSemaphore(masters: readonly Endpoint[], isRenewed = false): Promise<Contender> {
+  const clients = await connectAll(masters);
+  const options = { lockTimeout: TTL_MS, acquireAttemptsLimit: 1, refreshInterval: isRenewed ? TTL_MS / 2 : 0 };
   return {
     name: 'redis-semaphore',
     pair: async (key) => {
@@ -80,6 +100,12 @@ export async function redisSemaphore(masters: readonly Master[]): Promise<Conten
     },
     close: () => closeAll(clients),
   };
+}
+
+async function connectAll(masters: readonly Endpoint[]): Promise<Redis[]> {
+  const clients = masters.map(({ host, port }) => new Redis({ host, port }));
+  await Promise.all(clients.map((client) => client.ping()));
+  return clients;
 }
 
 async function closeAll(clients: readonly Redis[]): Promise<void> {

@@ -35,13 +35,6 @@ export interface Figures {
   readonly rounds: readonly number[];
 }
 
-/** The results of this library and of `redlock` in one run. */
-export interface Comparison {
-  readonly library: number;
-  readonly baseline: number;
-  readonly ratio: number;
-}
-
 /** The number of calls in flight when a rate is measured. */
 export const LANES = 64;
 
@@ -106,11 +99,6 @@ export async function interleaved<T extends Pick<Contender, 'name'>>(
 /** The median ratio to a different baseline. */
 export function ratioOf({ rounds }: Figures, figures: readonly Figures[], baseline: string): number {
   return medianRatio(rounds, figures.find(({ name }) => name === baseline)?.rounds ?? []);
-}
-
-/** Takes the figures of this library and of `redlock`, in that order. */
-export function comparisonOf([library, baseline]: readonly Figures[]): Comparison {
-  return { library: library?.value ?? NaN, baseline: baseline?.value ?? NaN, ratio: library?.ratio ?? NaN };
 }
 
 function medianRatio(values: readonly number[], base: readonly number[]): number {

@@ -4,6 +4,9 @@ import type { Endpoint } from './Endpoint';
 /** The library being measured: this one, or the `redlock` package by itself. */
 export const SIDES = ['this library', 'redlock alone'] as const;
 export type Side = (typeof SIDES)[number];
+/** The libraries that are compared without contention. */
+export const LIBRARIES = [...SIDES, 'redis-semaphore'] as const;
+export type Library = (typeof LIBRARIES)[number];
 /** The side to which all ratios refer. */
 export const BASELINE: Side = 'redlock alone';
 

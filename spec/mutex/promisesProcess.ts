@@ -5,8 +5,8 @@
 import { Redis } from 'ioredis';
 import Redlock from 'redlock';
 import type { Endpoint } from '../../bench/Endpoint';
-import { promisesPerCall } from '../../bench/promises';
 import { RedisLock } from '../../lib';
+import { promisesPerCall } from './promisesPerCall';
 
 export interface PromiseCounts {
   readonly withLock: number;
