@@ -62,6 +62,13 @@ describe('A master', () => {
       });
     }
 
+    it('if it is a cluster node that does not list itself', async () => {
+      stubbed().command.withArgs('INFO').resolves('run_id:run\r\ncluster_enabled:1\r\n');
+      stubbed().command.withArgs('CLUSTER', 'NODES').resolves('');
+
+      expect(await failureOfHandshake()).to.equal('cluster-shard');
+    });
+
     it('if the check of a permission gets no reply', async () => {
       stubbed().checks.push({ permission: '+get', command: ['get', 'key'], pattern: null, isRequired: true });
       stubbed().command.withArgs('get').rejects(masterError('timeout', true));
@@ -80,6 +87,22 @@ describe('A master', () => {
       await stubbed().connect();
 
       expect(stubbed().warnings.filter((text) => text.includes('min-replicas-to-write'))).to.have.length(count);
+    });
+  }
+
+  for (const [guardError, guardKey] of [
+    ['', 'redlock:guard'],
+    ['CROSSSLOT', '{app}redlock:guard'],
+  ]) {
+    it(`names ${guardKey} as its guard record if scripts get the error "${guardError}" for the usual one`, async () => {
+      const { command, master, scriptNeeds } = stubbed();
+      scriptNeeds.keyPrefix = '{app}';
+      command.withArgs('INFO').resolves('run_id:run\r\ncluster_enabled:1\r\n');
+      command.withArgs('CLUSTER', 'NODES').resolves('id address myself,master - 0 0 1 connected 0-16383');
+      command.withArgs('EVAL').resolves([guardError, '', '']);
+      await stubbed().connect();
+
+      expect([master.state.kind, master.guardKey]).to.eql(['ready', guardKey]);
     });
   }
 

@@ -6,7 +6,7 @@ import { GUARD_MS, useVirtualMasters } from '../../support/virtualMasters';
 
 const PERIOD_MS = 3 * GUARD_MS;
 
-const noQuorumError = (): Error => new ConnectionException(null, 'NO_QUORUM', 'Too few masters can vote');
+const noQuorumError = (): Error => new ConnectionException(undefined, 'NO_QUORUM', 'Too few masters can vote');
 
 describe('The loop around a job', () => {
   const masters = useVirtualMasters();

@@ -226,4 +226,20 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     spec: 'spec/recovery/unit/founders.spec.ts',
     title: 'waits for a membership with which no joint quorum can be formed',
   },
+  {
+    bug: 'the second of two masters becomes a founder without the locks of an overlapping membership',
+    file: 'lib/admission/admissionRules.ts',
+    text: 'eligible.includes(view) || outsiders.includes(view)',
+    replacement: 'true',
+    spec: 'spec/recovery/unit/founders.spec.ts',
+    title: 'makes the other of two masters a founder too',
+  },
+  {
+    bug: 'one of two founders leaves out the locks that outlive the guard',
+    file: 'lib/admission/admissionRules.ts',
+    text: "peer.hasOutlivedGuard || peer.guardState.origin !== 'pristine'",
+    replacement: 'false',
+    spec: 'spec/recovery/unit/founders.spec.ts',
+    title: 'also copies the locks that outlive the guard',
+  },
 ];

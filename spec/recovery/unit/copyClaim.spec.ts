@@ -1,8 +1,14 @@
 import { expect } from 'chai';
+import { GuardStore } from '../../../lib/admission/GuardStore';
+import { hostTimestamp } from '../../../lib/admission/hostClock';
+import { LockCopier } from '../../../lib/admission/LockCopier';
+import type { Master, RunScript } from '../../../lib/master/Master';
 import { GUARD_KEY } from '../../../lib/protocol/constants';
-import { decodeClaim } from '../../../lib/protocol/guardRecord';
+import { decodeClaim, encodeClaim, encodeGuardState } from '../../../lib/protocol/guardRecord';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import { GUARD_MS, restartEmpty, useVirtualMasters } from '../../support/virtualMasters';
+import { buildGuardState, ownMembership } from './guardStates';
+import { CLOCK_MS, RecordKeeper } from './RecordKeeper';
 
 /** The ids of the processes that have a copy claim on a server. */
 function claimantsOn({ keyspace }: SimulatedServer): readonly string[] {
@@ -29,5 +35,24 @@ describe('The copy claim', () => {
     }, GUARD_MS);
 
     expect(claimants.size).to.equal(1);
+  });
+
+  it('does not make the process that has taken it over give up on its own copy', async () => {
+    const target = new RecordKeeper('A');
+    const store = new GuardStore(ownMembership('AB'), [target] as unknown as Master[], false);
+    const renewedAt = hostTimestamp();
+    target.stateText = encodeGuardState(buildGuardState());
+    target.claim = encodeClaim({ processId: crypto.randomUUID(), stepMs: 0, renewedAt, firstTriedAtMs: CLOCK_MS / 2 });
+    const copier = new LockCopier();
+    const reading = await store.refresh(target.connect());
+    expect(copier.triedByOthersForMs(reading)).to.equal(CLOCK_MS / 2);
+
+    const storeClaim: RunScript = async (_script, _keys, [, , claim]) => {
+      target.claim = String(claim);
+      return ['merged'];
+    };
+    await copier.copy({ ...reading, runScript: storeClaim }, store.copyScope, []);
+
+    expect(copier.triedByOthersForMs(await store.refresh(target.connect()))).to.equal(0);
   });
 });

@@ -39,10 +39,10 @@ describe('A recovery', () => {
   let store: GuardStore;
   let recovery: Recovery;
 
-  function startProcess(driftFactor = 0.01): void {
+  function startProcess(driftFactor = 0.01, isOnlyLooking = false): void {
     const masters = [a, b, c] as unknown as Master[];
     store = new GuardStore(MEMBERSHIP, masters, false);
-    recovery = new Recovery(masters, store, driftFactor, 0, { warnOnce: () => {} });
+    recovery = new Recovery(masters, store, driftFactor, 0, { isOnlyLooking, warnOnce: () => {} });
   }
 
   beforeEach(() => {
@@ -110,6 +110,17 @@ describe('A recovery', () => {
       c.state.kind = 'connecting';
 
       expect(await step()).to.eql([]);
+    });
+
+    it('in a process that only looks, while a master that may know of their locks is missing', async () => {
+      startProcess(0.01, true);
+      c.state.kind = 'unavailable';
+      await read(b);
+      expect(await step()).to.eql([]);
+
+      startProcess();
+      await read(b);
+      expect(await step()).to.eql([OWN]);
     });
 
     it('until two readings of every peer agree', async () => {
