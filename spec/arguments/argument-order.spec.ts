@@ -103,7 +103,8 @@ describe('A TTL below one second', () => {
       { get: (target, name) => (name === 'warn' ? target.warn : () => {}) },
     );
     const references = References.fromTuples(Descriptor.fromString('spec:logger:memory:default:1.0'), logger);
-    const lock = await locks.open({ connections: addressesOf(masters) }, references);
+    // With a longer node_timeout, every one of these TTLs would cause the warning about that option instead.
+    const lock = await locks.open({ connections: addressesOf(masters), options: { node_timeout: 500 } }, references);
     for (const use of uses) await use(lock).catch(() => {});
     return warnings.filter((warning) => warning.includes('A TTL of'));
   };

@@ -5,8 +5,8 @@ import { onProcessExit } from '../support/onProcessExit';
 import type { Master } from '../support/Master';
 import { bundle } from '../support/typescript';
 
-/** The program and the arguments that start `redlock`. */
-export const REDLOCK = [process.execPath, bundle(join(__dirname, '../../lib/cli/redlock.ts'))];
+/** The program and the arguments that start `redlock` with generous timeouts. */
+export const REDLOCK = [process.execPath, bundle(join(__dirname, 'patientRedlock.ts'))];
 
 /** The result of a process. If a signal terminated it, the code is 128 plus the signal's number, as in a shell. */
 export interface Ended {
@@ -34,9 +34,12 @@ export function urisOf(masters: readonly Master[]): string {
 /**
  * Call this in the body of a suite. Returns a function that starts `redlock` or another program. A process that is still
  * running after a test is killed.
+ *
+ * @param timeouts the timeouts that have to expire in these tests. The others stay generous.
  */
 export function useCommand(
   uris: () => string,
+  timeouts: { readonly node_timeout?: number; readonly connect_timeout?: number } = {},
 ): (args: readonly string[], connections?: string, program?: readonly string[]) => Started {
   const running: { readonly child: ChildProcess; readonly limit: NodeJS.Timeout }[] = [];
   afterEach('kill the remaining processes', () => {
@@ -47,7 +50,13 @@ export function useCommand(
   });
   return (args, connections = uris(), program = REDLOCK) => {
     // Under `nohup npm test`, the inherited `_` would tell every command that `nohup` has started it.
-    const env = { ...process.env, _: undefined, REDLOCK_CONNECTIONS: connections, NODE_NO_WARNINGS: '1' };
+    const env = {
+      ...process.env,
+      _: undefined,
+      REDLOCK_CONNECTIONS: connections,
+      NODE_NO_WARNINGS: '1',
+      SPEC_TIMEOUTS: JSON.stringify(timeouts),
+    };
     const [file = '', ...before] = program;
     const child = spawn(file, [...before, ...args], { env, stdio: ['ignore', 'pipe', 'pipe'] });
     const unhook = onProcessExit(() => child.kill('SIGKILL'));

@@ -8,7 +8,9 @@ describe('The subcommands for operators, on two empty masters', function () {
   this.timeout(300_000);
   const masters = useMasters(3);
   const locks = useLocks(Infinity);
-  const start = useCommand(() => urisOf(masters));
+  // Both the command and the lock wait for the third master for half of connect_timeout.
+  const timeouts = { node_timeout: 1_500, connect_timeout: 3_000 };
+  const start = useCommand(() => urisOf(masters), timeouts);
   const run = (...args: readonly string[]): Promise<Ended> => start(args).ended;
   const ADVICE = /either new or has lost its data.* If the masters are new, .* If they have been in use, /;
 
@@ -40,7 +42,7 @@ describe('The subcommands for operators, on two empty masters', function () {
   it('leave it to the first lock to set them up without the third', async () => {
     await masters[2]?.kill();
     expect((await run('status')).code).to.equal(69);
-    const lock = locks.create({ connections: addressesOf(masters) }, collectWarnings([]));
+    const lock = locks.create({ connections: addressesOf(masters), options: timeouts }, collectWarnings([]));
     await lock.mutex('key').acquire({ timeout: 10_000 });
 
     expect((await run('status')).code).to.equal(0);

@@ -26,6 +26,7 @@ describe('The redlock subcommands for operators', function () {
   const locks = useLocks(Infinity);
   const start = useCommand(() => urisOf(masters));
   const run = (...args: readonly string[]): Promise<Ended> => start(args).ended;
+  const startInOutage = useCommand(() => urisOf(masters), { connect_timeout: 2_000 });
 
   beforeEach(async () => {
     const lock = await locks.open({ connections: addressesOf(masters), options: { owner: 'web-1' } });
@@ -173,16 +174,17 @@ describe('The redlock subcommands for operators', function () {
   });
 
   it('show the status of each master when too few are reachable', async () => {
+    const runInOutage = (...args: readonly string[]): Promise<Ended> => startInOutage(args).ended;
     await Promise.all(masters.slice(1).map((master) => master.kill()));
-    const { output, ...status } = await run('status');
+    const { output, ...status } = await runInOutage('status');
     expect(output).to.match(
       / ready .*\n.* unavailable .* unreachable: .*\n.* unavailable .* unreachable: .*\nNot ready: /,
     );
     expect(status).to.include({ code: 69, errors: '' });
-    const { masters: shown, ...rest } = JSON.parse((await run('status', '--json')).output) as LockStatus;
+    const { masters: shown, ...rest } = JSON.parse((await runInOutage('status', '--json')).output) as LockStatus;
     expect(rest).to.include({ isOpen: false, canLock: false, quorum: 2 });
     expect(shown.map(({ state }) => state)).to.eql(['ready', 'unavailable', 'unavailable']);
-    const { code, errors } = await run('inspect', 'orders/17');
+    const { code, errors } = await runInOutage('inspect', 'orders/17');
     expect(code).to.equal(69);
     expect(errors).to.match(
       /^redlock: The lock could not be opened: 1 of 3 masters could vote, and the quorum is 2\. .*\n$/,

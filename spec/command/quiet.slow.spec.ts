@@ -8,6 +8,7 @@ describe('The redlock command without a terminal', function () {
   let servers: readonly RedisServer[];
   const healthy = (): string => servers.map(({ uri }) => uri).join();
   const start = useCommand(healthy);
+  const startInOutage = useCommand(healthy, { connect_timeout: 500 });
   const job = (key: string, ...flags: readonly string[]) => ['run', key, '--skip', ...flags, '--', 'true'];
 
   before(async () => {
@@ -39,7 +40,7 @@ describe('The redlock command without a terminal', function () {
   });
 
   it('prints the warnings that it held back if it fails', async () => {
-    const { code, errors } = await start(job('failed'), `redis://127.0.0.1:${await freePort()}`).ended;
+    const { code, errors } = await startInOutage(job('failed'), `redis://127.0.0.1:${await freePort()}`).ended;
 
     expect(code).to.equal(69);
     expect(errors).to.match(/cannot vote[^]*could not be opened/);

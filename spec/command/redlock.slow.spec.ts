@@ -24,6 +24,7 @@ describe('The redlock command', function () {
   const masters = useMasters(3);
   const locks = useLocks(Infinity);
   const start = useCommand(() => uris());
+  const startInOutage = useCommand(() => uris(), { connect_timeout: 500 });
   let folder: string;
 
   beforeEach(() => {
@@ -215,7 +216,7 @@ describe('The redlock command', function () {
   }
 
   it('names the masters that it cannot reach', async () => {
-    const { code, errors } = await start(['list'], 'redis://127.0.0.1:1').ended;
+    const { code, errors } = await startInOutage(['list'], 'redis://127.0.0.1:1').ended;
     expect([code, errors.split('\n').length]).to.eql([69, 2]);
     expect(errors).to.include('unreachable (connect ECONNREFUSED 127.0.0.1:1)');
   });

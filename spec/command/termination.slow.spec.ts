@@ -15,6 +15,8 @@ describe('The redlock command terminates every process of the job', function () 
   const locks = useLocks(Infinity);
   const work = useWork();
   const start = useCommand(() => urisOf(masters));
+  // A longer node_timeout would cause a warning about the TTL of 6 s, which would take up room in a pipe.
+  const startQuietly = useCommand(() => urisOf(masters), { node_timeout: 3_000 });
   const run = (before: string, ...args: readonly string[]): ReturnType<typeof start> =>
     start([work.path, ...REDLOCK, 'run', 'job', ...args], undefined, ['sh', '-c', `cd "$0" && ${before} exec "$@"`]);
   const timesReceived = (name: string): number => work.logged().filter((word) => word === name).length;
@@ -80,7 +82,11 @@ describe('The redlock command terminates every process of the job', function () 
     const script = 'head -c 65536 /dev/zero; ./work';
     const command = [work.path, ...REDLOCK, 'run', 'job', '--ttl', '6000', '--', 'sh', '-c', script];
     const reader = '{ until [ -e read ]; do sleep 0.1; done; cat > /dev/null; }';
-    const { ended } = start(command, undefined, ['sh', '-c', `cd "$0" && { "$@"; echo $? > code; } 2>&1 | ${reader}`]);
+    const { ended } = startQuietly(command, undefined, [
+      'sh',
+      '-c',
+      `cd "$0" && { "$@"; echo $? > code; } 2>&1 | ${reader}`,
+    ]);
     // The pipe is full by now.
     await work.begun();
     const lock = await locks.open({ connections: addressesOf(masters) });

@@ -4,7 +4,7 @@ import { ConnectionException } from 'pip-services4-commons-node';
 import { ConfigParams, Descriptor, References, type IReferences, type RedisLock } from '../../lib';
 import { MasterConnection } from '../support/MasterConnection';
 import { RedisServer } from '../support/RedisServer';
-import { LONG, thrownBy, GENEROUS_TIMEOUTS, useLocks } from '../support/locks';
+import { FAILING_OPEN, GENEROUS_TIMEOUTS, LONG, thrownBy, useLocks } from '../support/locks';
 
 /** The connect_timeout for an open that is expected to fail. It leaves time for the masters to reply. */
 const CONNECT_TIMEOUT_MS = 2000;
@@ -125,7 +125,7 @@ describe('The credentials of a lock', () => {
   ];
   for (const [title, cause, config] of causes) {
     it(`cause NO_QUORUM with ${title}`, async () => {
-      const lock = locks.create({ ...config(), options: { connect_timeout: CONNECT_TIMEOUT_MS } });
+      const lock = locks.create({ ...config(), options: { ...FAILING_OPEN, connect_timeout: CONNECT_TIMEOUT_MS } });
       const thrown = await thrownBy(lock.open('123'), ConnectionException, 'NO_QUORUM');
 
       const reasons = thrown.details.getAsString('masters');

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { type ApplicationException, ConfigException, ConnectionException } from 'pip-services4-commons-node';
 import { Descriptor, References, type RedisLock } from '../../lib';
 import { RedisServer } from '../support/RedisServer';
-import { addressesOf, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
+import { addressesOf, FAILING_OPEN, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
 
 const NAMES = ['primary-a', 'primary-b', 'primary-c'] as const;
 const OPTIONS = { node_timeout: LONG, connect_timeout: LONG };
@@ -73,7 +73,7 @@ describe('The name of a connection', () => {
     const { port } = server;
     try {
       const connections = { a: { host: '127.0.0.1', port }, b: { host: 'localhost', port } };
-      const lock = locks.create({ connections });
+      const lock = locks.create({ connections, options: FAILING_OPEN });
       const { message, details } = await thrownBy(lock.open('123'), ConfigException, 'DUPLICATE_MASTER');
       const labels = [`a (127.0.0.1:${port})`, `b (localhost:${port})`];
       const [duplicate, original] = details.getAsString('address') === `127.0.0.1:${port}` ? labels : labels.reverse();

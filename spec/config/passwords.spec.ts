@@ -70,7 +70,8 @@ describe('A password that changes while a lock is open', () => {
     let reads = 0;
     const password = (): string | Promise<string> => ((reads += 1) === 1 ? current : new Promise<string>(() => {}));
     const connections = addressesOf(servers.slice(0, 1));
-    const lock = await locks.open({ connections, credential: { username: 'app', password } });
+    const credential = { username: 'app', password };
+    const lock = await locks.open({ connections, credential, options: { node_timeout: 1500, connect_timeout: 3000 } });
     await servers[0]?.command('CLIENT', 'KILL', 'USER', 'app');
     await until(() => reads === 2, 'the password is read again');
     await until(() => lock.getStatus().masters[0]?.state === 'ready', 'the master is ready with the previous password');

@@ -35,7 +35,8 @@ describe('While a lock is open, discovery', () => {
       );
     const references = References.fromTuples(Descriptor.fromString('app:discovery:x:y:1.0'), { resolveAll });
     // A replacement votes only after the previous membership has expired, which takes one guard.
-    const options = { restart_guard: 2_000 };
+    // A hung master is replaced only after its node_timeout has expired.
+    const options = { restart_guard: 2_000, node_timeout: 1_500 };
     lock = await locks.open({ connection: { discovery_key: 'masters' }, options }, references);
     await untilFollowed();
   });

@@ -170,7 +170,8 @@ describe('When a master', () => {
     const lock = await locks.open({ connections: [...reachable.slice(1), ...unresolvable.slice(1)], ...credentials });
     expect(await acquireAndRelease(lock)).to.equal(true);
 
-    const lost = locks.create({ connections: [...reachable.slice(2), ...unresolvable], ...credentials });
+    const options = { connect_timeout: 2_000 };
+    const lost = locks.create({ connections: [...reachable.slice(2), ...unresolvable], ...credentials, options });
     const { details } = await thrownBy(lost.open('123'), ConnectionException, 'NO_QUORUM');
     for (const { host } of unresolvable)
       expect(details.getAsString('masters')).to.match(new RegExp(`${host}:6379: unreachable \\(`));

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
 import { Descriptor, References } from '../../lib';
-import { addressesOf, LONG, thrownBy } from '../support/locks';
+import { addressesOf, FAILING_OPEN, LONG, thrownBy } from '../support/locks';
 import type { Master } from '../support/Master';
 import { startMasters } from '../support/masters';
 import { until } from '../support/until';
@@ -38,7 +38,7 @@ export function credentialFailures({ locks }: FailureSetup): FailureTests {
     '2 of 3 without a required permission': () =>
       withAclUser(async (connections, masters) => {
         await setAclRules(masters.slice(0, 2), '-pttl');
-        const opened = locks.open({ connections, options: { connect_timeout: LONG } });
+        const opened = locks.open({ connections, options: FAILING_OPEN });
         const { details } = await thrownBy(opened, ConnectionException, 'NO_QUORUM');
         for (const { port } of masters.slice(0, 2)) {
           expect(details.getAsString('masters')).to.match(
@@ -48,7 +48,7 @@ export function credentialFailures({ locks }: FailureSetup): FailureTests {
       }),
     '2 of 3 with a wrong password': () =>
       withPasswords(async (connections) => {
-        const config = { connections: connections('wrong', 'wrong', 'sesame'), options: { connect_timeout: LONG } };
+        const config = { connections: connections('wrong', 'wrong', 'sesame'), options: FAILING_OPEN };
         const thrown = await thrownBy(locks.open(config), ConnectionException, 'NO_QUORUM');
         expect(thrown.details.getAsString('masters').match(/: wrong-password /g)).to.have.lengthOf(2);
       }),

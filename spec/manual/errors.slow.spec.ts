@@ -28,7 +28,7 @@ describe('The table of error codes', () => {
     DUPLICATE_MASTER: () => locks.open({ connections: [nowhere, { ...nowhere, db: 1 }] }),
     NOT_A_MASTER: async () => {
       await masters[0]?.command('REPLICAOF', '127.0.0.1', '1');
-      await opened().finally(() => masters[0]?.command('REPLICAOF', 'NO', 'ONE'));
+      await opened({ connect_timeout: 2_000 }).finally(() => masters[0]?.command('REPLICAOF', 'NO', 'ONE'));
     },
     NOT_OPENED: () => locks.create(nowhere).acquire(null, 'key'),
     CLOSED: async () => {

@@ -1,13 +1,14 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import { heartbeatIntervalMs } from '../../lib/admission/membership';
-import { useLocks } from '../support/locks';
+import { LONG, useLocks } from '../support/locks';
 import type { RedisServer } from '../support/RedisServer';
 import { until } from '../support/until';
 import { openSettled, pickFrom, serverAt, statesOf, useServers } from '../recovery/setup';
 
 const GUARD_MS = 2_500;
-const TTL_MS = 2_000;
+/** A process that stalls on a busy machine would lose a lock whose TTL is as short as the guard. */
+const TTL_MS = LONG;
 /** The time after which an unused membership has expired: the guard plus a few heartbeat intervals. */
 const MEMBERSHIP_EXPIRY_MS = GUARD_MS + 4 * heartbeatIntervalMs(GUARD_MS);
 
@@ -40,6 +41,7 @@ describe('Following the documented procedure for changing masters while locks ar
       // 2. Wait until all masters are ready.
       await until(() => statesOf(restarted).every((state) => state === 'ready'), 'all masters are ready');
       expect(await canAcquire(restarted, 'job'), 'the new masters do not grant it either').to.equal(false);
+      await lease.extend(TTL_MS);
       expect(lease.isValid()).to.equal(true);
       updated.push(restarted);
     });
@@ -65,6 +67,7 @@ describe('Following the documented procedure for changing masters while locks ar
       await until(() => statesOf(restarted).every((state) => state === 'ready'), 'all masters are ready');
 
       expect(await canAcquire(restarted, 'job')).to.equal(false);
+      await lease.extend(TTL_MS);
       expect(lease.isValid()).to.equal(true);
     });
   });

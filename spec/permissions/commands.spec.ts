@@ -3,7 +3,7 @@ import { ConfigException, ConnectionException } from 'pip-services4-commons-node
 import type { RedisLock } from '../../lib';
 import { ASSIGN_RUN_ID } from '../../lib/master/connection/Handshake';
 import { GUARD_KEY } from '../../lib/protocol/constants';
-import { addressesOf, LONG, thrownBy, useLocks, collectWarnings } from '../support/locks';
+import { addressesOf, collectWarnings, FAILING_OPEN, LONG, thrownBy, useLocks } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
 import { useSlowRecoveries } from '../support/slowRecoveries';
 import { until } from '../support/until';
@@ -26,7 +26,7 @@ describe('A server without one of the Redis commands', () => {
   }
   const create = (connections: readonly object[], options: object = {}): RedisLock => {
     const references = collectWarnings(warnings);
-    return locks.create({ connections, options: { connect_timeout: LONG, ...options } }, references);
+    return locks.create({ connections, options }, references);
   };
 
   for (const [command, consequence] of [
@@ -69,10 +69,8 @@ describe('A server without one of the Redis commands', () => {
 
     it('is recognized when two addresses lead to it', async () => {
       const { port } = await without('INFO');
-      const lock = create([
-        { host: '127.0.0.1', port },
-        { host: 'localhost', port },
-      ]);
+      const connections = ['127.0.0.1', 'localhost'].map((host) => ({ host, port }));
+      const lock = create(connections, FAILING_OPEN);
       await thrownBy(lock.open('123'), ConfigException, 'DUPLICATE_MASTER');
     });
 

@@ -30,7 +30,7 @@ describe('After a test has installed fake timers and restored the real ones, a l
   });
 
   it('does not wait for a master that hangs', async () => {
-    const lock = locks.create(configOf(1));
+    const lock = locks.create(configOf(1, { node_timeout: 500 }));
     await withFakeTimers(() => lock.open(null));
     await first().pause();
 

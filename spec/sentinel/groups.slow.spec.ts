@@ -66,7 +66,7 @@ describe('Masters behind Sentinels', function () {
   const addresses = (): readonly string[] => sentinels.map(({ port }) => `127.0.0.1:${port}`);
   const references = (): References => collectWarnings(warnings);
   const create = (connections: readonly object[] | Record<string, object>, options: object = {}): RedisLock =>
-    locks.create({ connections, options: { restart_guard: TTL, ...options } }, references());
+    locks.create({ connections, options: { restart_guard: TTL, node_timeout: TTL / 2, ...options } }, references());
   const open = async (options: object = {}): Promise<RedisLock> => {
     const lock = create(
       GROUPS.map((name) => ({ sentinels: addresses(), master_name: name })),

@@ -9,7 +9,7 @@ import { slotOf } from '../simulation/cluster/slots';
 import { freePort } from './freePort';
 import { RedisServer } from './RedisServer';
 import { encodeCommand, parseReply } from './resp';
-import { until } from './until';
+import { PATIENT_MS, until } from './until';
 
 type Words = readonly (string | number)[];
 
@@ -158,7 +158,7 @@ export async function startOneNodeCluster(): Promise<RedisServer> {
   const server = await RedisServer.start({ args: ['--cluster-enabled', 'yes', ...ports] });
   await server.command('CLUSTER', 'ADDSLOTSRANGE', 0, 16_383);
   const isUp = async (): Promise<boolean> => String(await server.command('CLUSTER', 'INFO')).includes('state:ok');
-  await until(isUp, 'the node serves all slots', 20_000);
+  await until(isUp, 'the node serves all slots', PATIENT_MS);
   return server;
 }
 

@@ -10,6 +10,8 @@ import type { Master } from '../support/Master';
 import { until } from '../support/until';
 
 const LIMIT_MS = 300;
+/** A hung master counts as an outage only after this time. */
+const NODE_TIMEOUT_MS = 500;
 /** Long enough for the instance to reconnect to a master that has returned, even on a busy machine. */
 const LONG_LIMIT_MS = 4_000;
 
@@ -30,7 +32,10 @@ describe('A call with an outage_timeout', () => {
 
   const open = (size: number, outage_timeout: number | null = LIMIT_MS, options: object = {}): Promise<RedisLock> => {
     const connections = addressesOf(proxies.slice(0, size));
-    return locks.open({ connections, options: { outage_timeout, retry_timeout: 20, ...options } });
+    return locks.open({
+      connections,
+      options: { outage_timeout, retry_timeout: 20, node_timeout: NODE_TIMEOUT_MS, ...options },
+    });
   };
   const acquire = (lock: RedisLock, key = 'key') => lock.acquireLease(null, key, LONG, { timeout: LONG });
   /** Expects the call to fail with NO_QUORUM long before its timeout, and returns the message. */

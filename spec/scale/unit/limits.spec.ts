@@ -58,7 +58,8 @@ describe('A lock with many holders', () => {
       const semaphore = lock.semaphore(`permits ${position}`, 40);
       const leases: Lease[] = [];
       while (leases.length < 40) leases.push(await semaphore.acquire({ timeout: 10_000 }));
-      await leases[position]?.extend(50);
+      // On a busy machine, the lease may expire before the extension has returned, which serves the test as well.
+      await leases[position]?.extend(50).catch((error: unknown) => expect(error).to.include({ code: 'LOCK_LOST' }));
 
       expect((await semaphore.acquire({ timeout: 10_000 })).isValid()).to.equal(true);
     });
