@@ -4,6 +4,7 @@ import { MasterError } from '../../lib/master/errors';
 import { endpointAt } from '../support/endpointAt';
 import { LONG, useMasters } from '../support/locks';
 import { until } from '../support/until';
+import { passiveOwner } from './passiveOwner';
 
 describe('A connection that gets new settings from discovery', () => {
   const masters = useMasters(1);
@@ -13,14 +14,11 @@ describe('A connection that gets new settings from discovery', () => {
   it('keeps its database on the same server, where other processes still have their locks', async () => {
     const endpoint = { ...endpointAt(masters[0]?.port ?? 0), db: 1 };
     let connectionCount = 0;
-    connection = new Connection(endpoint, LONG, {
-      onConnected: () => void (connectionCount += 1),
-      onDisconnected: () => {},
-      onOverdue: () => {},
-      onScriptMissing: () => false,
-      onMessage: () => {},
-      renewProof: async () => null,
-    });
+    connection = new Connection(
+      endpoint,
+      LONG,
+      passiveOwner(() => void (connectionCount += 1)),
+    );
     connection.open();
     await until(() => connectionCount === 1, 'the connection is open');
     await connection.call('SET', 'key', 'held');

@@ -5,6 +5,7 @@ import { defineScript } from '../../lib/master/Script';
 import { NOT_ADMITTED_REPLY, OUTDATED_PROOF_ERROR } from '../../lib/protocol/constants';
 import { endpointAt } from '../support/endpointAt';
 import { existsOnNone, LONG, useMasters } from '../support/locks';
+import { passiveOwner } from './passiveOwner';
 
 /** Rejects one proof as outdated, and accepts any other or none. */
 const WRITE = defineScript(`
@@ -18,14 +19,7 @@ describe('A script that the server has rejected is not sent again', () => {
   beforeEach(async () => {
     await masters[0]?.command('SCRIPT', 'FLUSH');
     await new Promise<void>((resolve) => {
-      connection = new Connection(endpointAt(masters[0]?.port ?? 0), LONG, {
-        onConnected: resolve,
-        onDisconnected: () => {},
-        onOverdue: () => {},
-        onScriptMissing: () => false,
-        onMessage: () => {},
-        renewProof: async () => null,
-      });
+      connection = new Connection(endpointAt(masters[0]?.port ?? 0), LONG, passiveOwner(resolve));
       connection.open();
     });
   });
