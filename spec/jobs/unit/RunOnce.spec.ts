@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
 import { oncePer } from '../../../lib';
+import { MAX_OUTAGE_MS, OUTAGE_RETRY_MS } from '../../../lib/recipes/RunMarker';
 import { RunOnce } from '../../../lib/recipes/RunOnce';
 import { GUARD_MS, useVirtualMasters } from '../../support/virtualMasters';
 
@@ -26,6 +27,26 @@ describe('The loop around a job', () => {
       expect(runCount).to.equal(1);
     });
   }
+
+  it('gives up during a long outage, although most of its period is left', async () => {
+    const once = new RunOnce(masters.create().mutex('job'), 100 * MAX_OUTAGE_MS, false);
+    const failure = noQuorumError();
+    const startedMs = Date.now();
+    const running = once.run(() => Promise.reject(failure)).catch((error: unknown) => error);
+
+    expect(await masters.run(running, MAX_OUTAGE_MS + 2 * OUTAGE_RETRY_MS)).to.equal(failure);
+    expect(Date.now() - startedMs).to.be.at.least(MAX_OUTAGE_MS);
+  });
+
+  it('may wait for a whole period again once it has waited for the next one', async () => {
+    const { marker } = new RunOnce(masters.create().mutex('job'), PERIOD_MS, false);
+    const fullWaitMs = marker.remainingWaitMs();
+    await masters.advance(PERIOD_MS);
+    expect(marker.remainingWaitMs()).to.equal(0);
+    marker.restartWait();
+
+    expect(marker.remainingWaitMs()).to.equal(fullWaitMs);
+  });
 
   describe('after an outage', () => {
     /** Lets each try find the masters in the next of these states. Resolves to 'ran', or to the error code. */
