@@ -130,6 +130,28 @@ describe('A lease', () => {
     expect(lease.heldMs() + lease.remaining()).to.equal(maxHoldMs);
   });
 
+  it('sends no extension in the last milliseconds of its maxHold, and stays valid', async () => {
+    const quorumLock = new QuorumLock(['key'], TOKEN, [], TTL_MS, 1, 'held');
+    lease = new QuorumLease(['key'], { quorumLock, validity, fencingToken: null }, rounds, 900);
+    clock.tick(895);
+    const extended = codeOf(lease.extend(TTL_MS));
+    await flushPromises();
+
+    expect(rounds.calls).to.eql([]);
+    expect(await extended).to.equal('resolved');
+    expect(lease.isValid()).to.equal(true);
+  });
+
+  it('is lost if the round of an extension has outlasted the new TTL, even if its own stopwatch disagrees', async () => {
+    // The wall clock was set back after the acquire, so only the round notices that the host was suspended.
+    const extended = codeOf(lease.extend(TTL_MS));
+    await flushPromises();
+    await rounds.settleExtension('expired');
+
+    expect(await extended).to.equal('LOCK_LOST');
+    expect(lease.isValid()).to.equal(false);
+  });
+
   it('has no timer until its signal is used', () => {
     expect(clock.countTimers()).to.equal(0);
     void lease.signal;

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { MasterError, type MasterErrorKind } from '../../../lib/master/errors';
 import type { MasterState } from '../../../lib/master/MasterState';
 import { describeVote, explainNoQuorum, noQuorumError, toMasterReport } from '../../../lib/quorum/noQuorum';
-import { GRANTED } from '../../../lib/quorum/Votes';
+import { ABSENT, GRANTED } from '../../../lib/quorum/Votes';
 
 describe('The cause of a NO_QUORUM error', () => {
   const causeOf = (...kinds: readonly MasterErrorKind[]): unknown => {
@@ -64,5 +64,13 @@ describe('A NO_QUORUM error for a call that was never sent', () => {
 
   it('does not say so if the calls have piled up behind a master that is unavailable', () => {
     expect(messageWith({ kind: 'unavailable', error })).not.to.match(/healthy|overloaded/);
+  });
+});
+
+describe('A master that had nothing to release', () => {
+  it('is described as such in a NO_QUORUM error, and counts as a voter that is not against', () => {
+    const report = toMasterReport({ address: 'm', vote: ABSENT });
+
+    expect(report).to.include({ description: 'does not have the lock', couldVote: true, isAgainst: false });
   });
 });

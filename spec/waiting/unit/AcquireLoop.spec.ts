@@ -8,7 +8,9 @@ import type { LeaseOptions } from '../../../lib/api/options';
 import type { FailedAttempt } from '../../../lib/quorum/QuorumLock';
 import type { Vote } from '../../../lib/quorum/Votes';
 import { sleep } from '../../../lib/time/sleep';
+import { nextTick } from '../../support/fakeTimers';
 import { useLocks } from '../../support/locks';
+import { FakeLease } from './localWaiters';
 import { GRANTED, stubSession } from './stubSession';
 
 const TTL_MS = 30_000;
@@ -100,6 +102,36 @@ describe('An acquire call', () => {
       await clock.tickAsync(250);
 
       expect(await calls[3]).to.equal('taken');
+    });
+  });
+
+  describe('behind a local holder that never leaves the queue', () => {
+    /** Resolves to the state of a call after `afterMs`. The call has no drain policy, so a drain ends it. */
+    async function stateOfCall(afterMs: number, holderExpiresInMs: number, isDraining = false): Promise<unknown> {
+      const session = { ...stubSession(async () => GRANTED), isDraining };
+      session.localQueues.join(['key']).onAcquired(new FakeLease(performance.now() + holderExpiresInMs));
+      let state: unknown = 'waiting';
+      startCall(session, { timeout: WINDOW_MS })
+        .acquire()
+        .then(
+          () => (state = 'held'),
+          ({ code }: { readonly code?: unknown }) => (state = code),
+        );
+      await clock.tickAsync(afterMs);
+      await nextTick();
+      return state;
+    }
+
+    it('makes a last attempt if the lease of that holder has expired by its deadline', async () => {
+      expect(await stateOfCall(2 * WINDOW_MS, WINDOW_MS - 1)).to.equal('held');
+    });
+
+    it('makes none if that lease is still valid', async () => {
+      expect(await stateOfCall(2 * WINDOW_MS, Infinity)).to.equal('LOCK_TIMEOUT');
+    });
+
+    it('does not begin to wait during a drain', async () => {
+      expect(await stateOfCall(0, Infinity, true)).to.equal('CLOSED');
     });
   });
 
