@@ -26,6 +26,10 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm run docs
+      - run: npm run docs:check
+        env:
+          # Ubuntu lets this build of Chromium create its sandbox, but not the runner's `chromium`.
+          CHROME_BIN: google-chrome
       - uses: actions/upload-pages-artifact@v5
         with:
           path: site
