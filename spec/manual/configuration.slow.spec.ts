@@ -13,7 +13,7 @@ const OTHER_RANGES: Readonly<Record<string, string>> = {
   drift_factor: '0 to below 1',
   quorum: 'majority to all',
   key_prefix: 'any',
-  owner: 'up to 100 characters',
+  owner: 'up to 100 letters, digits and `. _ - /`',
   durable: 'true or false',
   notify: 'true or false',
   release_on_close: 'true or false',
