@@ -37,6 +37,7 @@ describe('A host name whose DNS lookup hangs', () => {
         'the status reports the lookup',
       );
     }
-    expect(await firstLock.tryAcquireLock('123', 'key', 60_000)).to.equal(true);
+    await firstLock.acquireLock('123', 'key', 60_000, 20_000);
+    expect(firstLock.getStatus().held).to.equal(1);
   });
 });

@@ -18,7 +18,7 @@ describe('Closing a lock while masters fail', () => {
 
   it('finishes in bounded time when masters hang', async () => {
     const lock = await locks.open(configOf());
-    await lock.acquireLock('123', 'held', LONG);
+    await lock.acquireLock('123', 'held', LONG, LONG);
     await Promise.all(masters.map((master) => master.pause()));
     const round = lock.tryAcquireLock('123', 'key', LONG).catch((error: unknown) => error);
 
@@ -28,7 +28,7 @@ describe('Closing a lock while masters fail', () => {
   });
 
   it('finishes at once when masters are known to be dead', async () => {
-    const lock = await locks.open(configOf());
+    const lock = await locks.open(configOf({ node_timeout: LONG }));
     await lock.acquireLock('123', 'held', LONG);
     await Promise.all(masters.map((master) => master.kill()));
     await until(

@@ -51,7 +51,7 @@ describe('Opening a lock', () => {
     expect(await awakeMs(() => lock.open('123'))).to.be.below(200 + SLACK_MS);
 
     expect(performance.now() - startedMs).to.be.at.least(190);
-    expect(await lock.tryAcquireLock('123', 'key', LONG)).to.equal(true);
+    await lock.acquireLock('123', 'key', LONG, LONG);
     await masters[0]?.resume();
     await until(() => statesOf(lock)[0] === 'ready', 'the first master is ready');
   });

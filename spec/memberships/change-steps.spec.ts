@@ -27,20 +27,22 @@ describe('Following the documented procedure for changing masters while locks ar
   };
 
   /**
-   * Performs one membership change. An old process holds `job` throughout, and an updated process tries to acquire it.
+   * Performs one membership change. An old process holds a lock throughout, and an updated process tries to acquire it.
    */
   const changeMembership = async (before: readonly RedisServer[], after: readonly RedisServer[]): Promise<void> => {
     const [holder, peer] = [await open(before), await open(before)];
+    // The copies of a lock stay on the added masters until its TTL ends, so each step needs a key of its own.
+    const job = `job from ${before.length} to ${after.length} masters`;
     const updated: RedisLock[] = [];
-    await holder.withLock('123', 'job', TTL_MS, async (lease) => {
+    await holder.withLock('123', job, TTL_MS, async (lease) => {
       // 1. Give every process the new membership. The process that holds a lock is updated last.
       await peer.close(null);
       const restarted = await open(after);
       expect(await canAcquire(restarted, 'another job'), 'the new membership gets locks immediately').to.equal(true);
-      expect(await canAcquire(restarted, 'job'), 'a held lock stays held').to.equal(false);
+      expect(await canAcquire(restarted, job), 'a held lock stays held').to.equal(false);
       // 2. Wait until all masters are ready.
       await until(() => statesOf(restarted).every((state) => state === 'ready'), 'all masters are ready');
-      expect(await canAcquire(restarted, 'job'), 'the new masters do not grant it either').to.equal(false);
+      expect(await canAcquire(restarted, job), 'the new masters do not grant it either').to.equal(false);
       await lease.extend(TTL_MS);
       expect(lease.isValid()).to.equal(true);
       updated.push(restarted);

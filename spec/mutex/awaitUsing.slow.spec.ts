@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import ts from 'typescript';
-import { addressesOf, useMasters } from '../support/locks';
+import { addressesOf, GENEROUS_TIMEOUTS, useMasters } from '../support/locks';
 import { TYPESCRIPT } from '../support/typescript';
 
 const SOURCE = join(__dirname, 'fixtures/awaitUsing.ts');
@@ -31,7 +31,7 @@ describe('A lease in an `await using` block', function () {
     expect(outputText).not.to.match(/await using /);
     const program = join(folder, 'awaitUsing.cjs');
     writeFileSync(program, outputText);
-    const config = JSON.stringify({ connections: addressesOf(masters), options: { notify: false } });
+    const config = JSON.stringify({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, notify: false } });
     const { stdout } = await promisify(execFile)(process.execPath, [...TYPESCRIPT, program, config]);
 
     expect(JSON.parse(stdout)).to.eql([true, false, true, 'application error for key', true]);

@@ -3,7 +3,7 @@ import { InternalException } from 'pip-services4-commons-node';
 import { ConfigParams, DefaultRedlockFactory, Descriptor, References, RedisLock } from '../../lib';
 import type { Master } from '../support/Master';
 import { startMasters } from '../support/masters';
-import { thrownBy } from '../support/locks';
+import { GENEROUS_TIMEOUTS, thrownBy } from '../support/locks';
 
 const lockDescriptor = (kind: string, name = '*', version = '1.0'): Descriptor =>
   new Descriptor('pip-services', 'lock', kind, name, version);
@@ -60,7 +60,8 @@ describe('DefaultRedlockFactory', () => {
         string,
         (...args: unknown[]) => unknown
       >;
-      lock['configure']?.(ConfigParams.fromTuples('connection.host', 'localhost', 'connection.port', masters[0]?.port));
+      const connection = { host: 'localhost', port: masters[0]?.port };
+      lock['configure']?.(ConfigParams.fromValue({ connection, options: GENEROUS_TIMEOUTS }));
       lock['setReferences']?.(new References());
       await lock['open']?.(null);
       expect(lock['isOpen']?.()).to.equal(true);

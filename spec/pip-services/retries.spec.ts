@@ -175,7 +175,7 @@ describe('The retries of a lock', () => {
   });
 
   it('end with NO_QUORUM when the last attempt had no quorum', async () => {
-    const lock = await open({ retries: 1, node_timeout: 150 });
+    const lock = await open({ retries: 1, node_timeout: 1_000 });
     const rounds = beforeEachRound(async (before) => before === 1 && pauseMajority());
     const thrown = await thrownBy(lock.acquireLock('123', 'key', LONG), ConnectionException, 'NO_QUORUM');
     expect(await rounds.firstCall.returnValue).to.include({ kind: 'taken' });

@@ -6,6 +6,7 @@ import { RedisLock } from '../../lib';
 import type { Master } from '../support/Master';
 import { startMasters } from '../support/masters';
 import { until } from '../support/until';
+import { GENEROUS_TIMEOUTS } from '../support/locks';
 
 const TTL_MS = 10_000;
 /** Long enough to acquire the lock on a busy machine. */
@@ -53,7 +54,7 @@ describe('A release, in redlock and in this library', () => {
     lock = new RedisLock();
     lock.configure({
       connections: masters.map(({ host, port }) => ({ host, port })),
-      options: { retries: RETRIES, retry_timeout: LONG_RETRY_DELAY_MS, retry_jitter: 0 },
+      options: { ...GENEROUS_TIMEOUTS, retries: RETRIES, retry_timeout: LONG_RETRY_DELAY_MS, retry_jitter: 0 },
     });
     await lock.open(null);
   });

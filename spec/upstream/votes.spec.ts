@@ -6,8 +6,10 @@ import { Descriptor, RedisLock, References } from '../../lib';
 import type { Master } from '../support/Master';
 import { startMasters } from '../support/masters';
 import { until } from '../support/until';
+import { GENEROUS_TIMEOUTS } from '../support/locks';
 
-const TTL_MS = 10_000;
+/** A TTL below twice node_timeout would cause a warning. */
+const TTL_MS = 2 * GENEROUS_TIMEOUTS.node_timeout;
 
 describe('A refused lock, in redlock and in this library', () => {
   let masters: readonly Master[];
@@ -54,7 +56,7 @@ describe('A refused lock, in redlock and in this library', () => {
     logged = [];
     traced = [];
     lock = new RedisLock();
-    lock.configure({ connections: masters.map(({ host, port }) => ({ host, port })) });
+    lock.configure({ connections: masters.map(({ host, port }) => ({ host, port })), options: GENEROUS_TIMEOUTS });
     lock.setReferences(
       References.fromTuples(
         new Descriptor('test', 'logger', 'own', 'default', '1.0'),

@@ -29,10 +29,7 @@ describe('When one of three masters', () => {
   ] as const) {
     for (const index of [0, 2]) {
       it(`${fault} (the ${index === 0 ? 'first' : 'last'} one), a waiter still gets the lock when it is released`, async () => {
-        // `close` waits for a hung master until node_timeout. The other cases keep the long timeout, so that a healthy
-        // master on a busy machine does not lose its vote.
-        const options = fault === 'hangs' ? { ...NO_POLLING, node_timeout: 500 } : NO_POLLING;
-        const config = { connections: addressesOf(masters), options };
+        const config = { connections: addressesOf(masters), options: NO_POLLING };
         const [holder, waiter] = [await locks.open(config), await locks.open(config)];
         await acquireEverywhere(holder, masters);
         const acquired = inBackground(waiter.acquireLock('123', 'key', LONG, LONG));
@@ -43,6 +40,8 @@ describe('When one of three masters', () => {
         await promptly(acquired, 'the waiter is notified');
 
         expect(waiter.getStatus()).to.include({ held: 1, waiters: 0 });
+        // Otherwise `close` would wait for a hung master until node_timeout.
+        await affected.resume();
       });
     }
   }
