@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { isLockError } from '../../lib';
-import { addressesOf, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { addressesOf, useLocks, useMasters } from '../support/locks';
 
 const BARE = Object.create(null) as object;
 
@@ -48,7 +48,7 @@ describe('An acquire with arbitrary values as the key, TTL and options', () => {
   const masters = useMasters(1);
 
   it('gets a lock, or throws a documented error', async () => {
-    const lock = await locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const lock = await locks.open({ connections: addressesOf(masters) });
     const any = fc.constantFrom(...VALUES);
     const oftenValid = (valid: unknown): fc.Arbitrary<unknown> => fc.oneof(fc.constant(valid), any);
     await fc.assert(

@@ -43,7 +43,7 @@ describe('The arguments of a call', () => {
   });
 
   it('may omit the context of open and close', async () => {
-    const lock = locks.create({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const lock = locks.create({ connections: addressesOf(masters) });
     await lock.open();
     await lock.close();
     await lock.open();

@@ -12,7 +12,7 @@ describe('A call that omits its context', () => {
   let lock: RedisLock;
 
   beforeEach(async () => {
-    lock = await locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    lock = await locks.open({ connections: addressesOf(masters) });
     for (const key of ['orders/1', 'users/1']) await lock.acquireLock(null, key, LONG);
   });
 
@@ -56,7 +56,7 @@ describe('A call that omits its context', () => {
 
   it('is accepted by adoptLease, which then connects on first use and applies its options', async () => {
     const handedOver = (await lock.mutex('payout', { ttl: LONG }).acquire()).handOver();
-    const worker = locks.create({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const worker = locks.create({ connections: addressesOf(masters) });
     const lease = await worker.adoptLease(handedOver, { maxHold: LONG / 2 });
 
     expect(lease.remaining()).to.be.within(1, LONG / 2);

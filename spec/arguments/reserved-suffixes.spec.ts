@@ -1,12 +1,12 @@
 import { expect } from 'chai';
 import { BadRequestException } from 'pip-services4-commons-node';
 import { oncePer } from '../../lib';
-import { LONG, thrownBy, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { LONG, thrownBy, useLocks, useMasters } from '../support/locks';
 
 describe('A key that looks like a permit or a run marker', () => {
   const locks = useLocks();
   const masters = useMasters(1);
-  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+  const open = locks.opener(masters);
   const expectBadKey = (call: Promise<unknown>): Promise<unknown> => thrownBy(call, BadRequestException, 'BAD_KEY');
 
   for (const key of ['reports redlock:place:1', 'a redlock:place:b', 'nightly redlock:once']) {

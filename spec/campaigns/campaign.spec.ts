@@ -173,7 +173,7 @@ describe('A campaign', () => {
 
   it('stays in the queue although options.retries is 0', async () => {
     await locks.create(config()).mutex('leader').acquire({ ttl: LONG });
-    const lock = locks.create({ ...config(), options: { ...GENEROUS_TIMEOUTS, retries: 0 } });
+    const lock = locks.create({ ...config(), options: { retries: 0 } });
     const ended = campaign(lock.mutex('leader'), () => {});
     await until(async () => (await lock.inspect(null, 'leader')).waiters.length === 1, 'the masters list the waiter');
     await lock.close(null);

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { collectWarnings, GENEROUS_TIMEOUTS, useLocks } from '../support/locks';
+import { collectWarnings, useLocks } from '../support/locks';
 import { until } from '../support/until';
 import { seededBy, useClusters } from './setup';
 
@@ -14,7 +14,7 @@ describe('A cluster node that serves all slots', function () {
     const asHost = { connections: nodes.map(({ address }) => `redis://${address}`) };
     for (const connection of [asHost, seededBy(...nodes)]) {
       const warnings: string[] = [];
-      const lock = await locks.open({ ...connection, options: GENEROUS_TIMEOUTS }, collectWarnings(warnings));
+      const lock = await locks.open({ ...connection }, collectWarnings(warnings));
       await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
 
       expect(warnings.filter((warning) => warning.includes('do not exclude each other'))).to.have.length(1);

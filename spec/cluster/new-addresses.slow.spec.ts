@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import type { ClusterNode } from '../support/cluster/ClusterNode';
-import { GENEROUS_TIMEOUTS, useLocks } from '../support/locks';
+import { useLocks } from '../support/locks';
 import { removeFolder } from '../support/removeFolder';
 import { PATIENT_MS, until } from '../support/until';
 import { useClusters, waitUntilReady } from './setup';
@@ -44,7 +44,7 @@ describe('A cluster whose nodes have returned on new addresses, and still report
     };
 
     const cluster = nodes.map(({ port }) => `${NEW_HOST}:${port}`);
-    const lock = await locks.open({ connection: { cluster }, options: GENEROUS_TIMEOUTS });
+    const lock = await locks.open({ connection: { cluster } });
     await waitUntilReady(lock);
     const clients = await Promise.all(nodes.map(clientsOf));
     await waitForPolls(3);

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { restore, spy } from 'sinon';
-import { GENEROUS_TIMEOUTS, useLocks } from '../support/locks';
+import { useLocks } from '../support/locks';
 import type { RedisLock } from '../../lib';
 import { Subscription } from '../../lib/master/connection/Subscription';
 import { Rounds } from '../../lib/quorum/Rounds';
@@ -22,7 +22,7 @@ describe('A waiter on a cluster', () => {
 
   const open = async (index: number): Promise<RedisLock> => {
     const connection = seededBy(cluster.nodes[index] ?? expect.fail('there is no such node'));
-    const lock = await locks.open({ connection, options: { ...GENEROUS_TIMEOUTS, retry_timeout: NEVER_MS } });
+    const lock = await locks.open({ connection, options: { retry_timeout: NEVER_MS } });
     await waitUntilReady(lock);
     return lock;
   };

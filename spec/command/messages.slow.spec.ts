@@ -4,7 +4,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import type { LockInfo } from '../../lib';
-import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
+import { addressesOf, LONG, useLocks, useMasters } from '../support/locks';
 import { REDLOCK, urisOf, useCommand, type Ended } from './command';
 import { useWork } from './work';
 
@@ -61,7 +61,7 @@ describe('The output of the redlock command', function () {
   });
 
   it('says that a list is truncated if, and only if, keys were left out', async () => {
-    const lock = await locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const lock = await locks.open({ connections: addressesOf(masters) });
     const keys = Array.from({ length: 1_000 }, (_, index) => `orders/${index}`);
     await Promise.all([...keys, 'other'].map((key) => lock.acquireLock(null, key, LONG)));
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { LockStatus } from '../../lib';
-import { addressesOf, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { addressesOf, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
 import { urisOf, useCommand } from './command';
 
@@ -12,7 +12,7 @@ describe('redlock status on masters that reject writes', () => {
     Promise.all(masters.slice(0, count).map((master) => master.command('CONFIG', 'SET', name, value)));
 
   beforeEach('set up the masters', async () => {
-    const lock = await locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const lock = await locks.open({ connections: addressesOf(masters) });
     await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
   });
   afterEach(() => configure(3, 'maxmemory', 0));

@@ -4,7 +4,7 @@ import { ConnectionException } from 'pip-services4-commons-node';
 import { ConfigParams, Descriptor, References, type IReferences, type RedisLock } from '../../lib';
 import { MasterConnection } from '../support/MasterConnection';
 import { RedisServer } from '../support/RedisServer';
-import { FAILING_OPEN, GENEROUS_TIMEOUTS, LONG, thrownBy, useLocks } from '../support/locks';
+import { FAILING_OPEN, LONG, thrownBy, useLocks } from '../support/locks';
 
 /** The connect_timeout for an open that is expected to fail. It leaves time for the masters to reply. */
 const CONNECT_TIMEOUT_MS = 2000;
@@ -31,8 +31,7 @@ describe('The credentials of a lock', () => {
   });
 
   /** Opens a lock with timeouts that are long enough for a busy machine. */
-  const open = (config: object, references?: IReferences): Promise<RedisLock> =>
-    locks.open({ ...config, options: GENEROUS_TIMEOUTS }, references);
+  const open = (config: object, references?: IReferences): Promise<RedisLock> => locks.open({ ...config }, references);
   /** Returns connections named `m0`, `m1` and `m2`. */
   const connections = (extraFields: (index: number) => object = () => ({})): Record<string, object> =>
     Object.fromEntries(servers.map(({ host, port }, index) => [`m${index}`, { host, port, ...extraFields(index) }]));

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { ConfigException } from 'pip-services4-commons-node';
-import { addressesOf, LONG, thrownBy, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { addressesOf, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
 
 describe('A key_prefix', () => {
   const locks = useLocks();
@@ -8,7 +8,7 @@ describe('A key_prefix', () => {
 
   for (const blank of [' ', '\n', '\t ']) {
     it(`that is ${JSON.stringify(blank)} counts as absent`, async () => {
-      const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+      const open = locks.opener(masters);
       const [without, other] = [await open({}), await open({ key_prefix: blank })];
 
       await without.acquireLock(null, 'orders/17', LONG);
@@ -26,7 +26,7 @@ describe('A key_prefix', () => {
   for (const config of misspelled) {
     it(`is rejected rather than ignored when it is misspelled: ${JSON.stringify(config)}`, async () => {
       const connections = addressesOf(masters);
-      const holder = await locks.open({ connections, options: { ...GENEROUS_TIMEOUTS, key_prefix: 'shop:' } });
+      const holder = await locks.open({ connections, options: { key_prefix: 'shop:' } });
       await holder.acquireLock(null, 'orders/17', LONG);
       const use = async (): Promise<boolean> => {
         const other = await locks.open({ connections, ...config });

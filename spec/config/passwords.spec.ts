@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { Descriptor, References } from '../../lib';
-import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
+import { addressesOf, LONG, useLocks } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
 import { until } from '../support/until';
 
@@ -52,7 +52,7 @@ describe('A password that changes while a lock is open', () => {
       reads += 1;
       return { username: 'app', password: current };
     };
-    const lock = await locks.open({ connections: addressesOf(servers), credential, options: GENEROUS_TIMEOUTS });
+    const lock = await locks.open({ connections: addressesOf(servers), credential });
     for (let hour = 1; hour <= 10; hour += 1) {
       await changePassword(`token-${hour}`);
       await Promise.all(servers.map((server) => server.command('CLIENT', 'KILL', 'USER', 'app')));

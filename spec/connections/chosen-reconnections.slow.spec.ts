@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import { useServers } from '../recovery/setup';
-import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
+import { addressesOf, LONG, useLocks } from '../support/locks';
 import type { Master } from '../support/Master';
 import { until } from '../support/until';
 
@@ -51,7 +51,7 @@ describe('A call during a reconnection that the library chose to make', () => {
   for (const [event, cause] of Object.entries(events)) {
     for (const [user, credential] of Object.entries(users)) {
       it(`gets a free lock after ${event}, as ${user}`, async () => {
-        const lock = await locks.open({ connections: addressesOf(masters), credential, options: GENEROUS_TIMEOUTS });
+        const lock = await locks.open({ connections: addressesOf(masters), credential });
         const isReady = (): boolean => lock.getStatus().masters.every(({ state }) => state === 'ready');
         await until(isReady, 'all masters are ready');
         // The process finds out whether it may use CLIENT KILL when it first reconnects.

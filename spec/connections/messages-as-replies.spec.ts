@@ -29,7 +29,7 @@ describe('A server that sends pub/sub messages in the form of replies', function
       { connections: addressesOf([proxy]), options: GENEROUS_TIMEOUTS },
       collectWarnings(warnings),
     );
-    const holder = await locks.open({ connections: addressesOf(servers), options: GENEROUS_TIMEOUTS });
+    const holder = await locks.open({ connections: addressesOf(servers) });
     await holder.acquireLock(null, 'held', LONG);
     await lock.acquireLock(null, 'held', LONG, 100).catch(() => {});
     await until(async () => (await channels()).length === 1, 'the lock has subscribed');

@@ -7,7 +7,7 @@ import { releasedVersion } from '../upgrades/releasedVersions';
 describe('The last release in the same process', () => {
   const locks = useLocks();
   const masters = useMasters(1);
-  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+  const open = locks.opener(masters);
   const miss = { get: () => null, compute: () => 42 };
   let released: RedisLock;
 

@@ -3,7 +3,7 @@ import { ConnectionException } from 'pip-services4-commons-node';
 import { createSandbox } from 'sinon';
 import { Descriptor, References, type RedisLock } from '../../lib';
 import { GUARD_KEY } from '../../lib/protocol/constants';
-import { addressesOf, existsOnNone, LONG, thrownBy, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { addressesOf, existsOnNone, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
 import { useSlowRecoveries } from '../support/slowRecoveries';
 import { until } from '../support/until';
@@ -162,7 +162,7 @@ describe('A fencing token that the masters cannot write', () => {
 
   for (const keys of [['key'], ['key', 'other']]) {
     it(`leaves no lock on ${keys.join(' and ')}`, async () => {
-      const lock = await locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+      const lock = await locks.open({ connections: addressesOf(masters) });
       await setAclRule('-hset');
       await thrownBy(lock.tryAcquireLease('123', keys, LONG, { fencing: true }), ConnectionException, 'NO_QUORUM');
 

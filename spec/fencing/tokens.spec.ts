@@ -5,7 +5,7 @@ import type { Lease, RedisLock } from '../../lib';
 import { GUARD_KEY } from '../../lib/protocol/constants';
 import type { Master } from '../support/Master';
 import { describeOnMasters } from '../support/onMasters';
-import { LONG, thrownBy, GENEROUS_TIMEOUTS, useLocks } from '../support/locks';
+import { LONG, thrownBy, useLocks } from '../support/locks';
 
 /** Fencing tokens count microseconds, so this puts a token 20 s ahead of the clock. */
 const AHEAD = 20_000_000;
@@ -13,7 +13,7 @@ const YEAR_MS = 365 * 86_400_000;
 
 describeOnMasters('A fencing token', (fixture) => {
   const locks = useLocks();
-  const open = locks.opener(fixture, { retry_timeout: 10, ...GENEROUS_TIMEOUTS });
+  const open = locks.opener(fixture, { retry_timeout: 10 });
 
   /** Acquires and releases the lock, and returns the fencing token. */
   async function nextToken(lock: RedisLock, keys: string | readonly string[] = 'key'): Promise<number> {

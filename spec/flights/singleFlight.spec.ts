@@ -7,16 +7,7 @@ import {
   InvalidStateException,
 } from 'pip-services4-commons-node';
 import { singleFlight, type Flight, type RedisLock } from '../../lib';
-import {
-  addressesOf,
-  DEFAULT_TTL_MS,
-  GENEROUS_TIMEOUTS,
-  LONG,
-  thrownBy,
-  useLocks,
-  useMasters,
-  useProxies,
-} from '../support/locks';
+import { addressesOf, DEFAULT_TTL_MS, LONG, thrownBy, useLocks, useMasters, useProxies } from '../support/locks';
 import { until } from '../support/until';
 
 /** A cache with one value, whose computations end when the test says so. */
@@ -40,7 +31,7 @@ class Cache {
 describe('singleFlight', () => {
   const locks = useLocks(DEFAULT_TTL_MS);
   const masters = useMasters(3);
-  const host = locks.creator(masters, GENEROUS_TIMEOUTS);
+  const host = locks.creator(masters);
   const untilWaiting = (lock: RedisLock): Promise<unknown> =>
     until(async () => (await lock.inspect(null, 'key/flight')).waiters.length > 0, 'a host is waiting');
   const errorOf = (promise: Promise<unknown>): Promise<unknown> => promise.catch((error: unknown) => error);

@@ -1,14 +1,14 @@
 import { expect } from 'chai';
 import { permitKey, semaphoreOf } from '../../lib/protocol/lockKinds';
 import { tokenFactory } from '../../lib/protocol/token';
-import { DEFAULT_TTL_MS, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
+import { DEFAULT_TTL_MS, LONG, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
 
 for (const size of [1, 3]) {
   describe(`Inspecting and releasing a semaphore on ${size === 1 ? 'one master' : `${size} masters`}`, () => {
     const locks = useLocks(DEFAULT_TTL_MS);
     const masters = useMasters(size);
-    const open = locks.opener(masters, { ...GENEROUS_TIMEOUTS, key_prefix: 'app:' });
+    const open = locks.opener(masters, { key_prefix: 'app:' });
 
     for (const total of [2, 5, 1_000]) {
       it(`shows the holders and the free permits of a semaphore of ${total}`, async () => {

@@ -1,11 +1,11 @@
 import { expect } from 'chai';
 import { BadRequestException } from 'pip-services4-commons-node';
-import { LONG, thrownBy, GENEROUS_TIMEOUTS, useLocks, useMasters, valuesOn } from '../support/locks';
+import { LONG, thrownBy, useLocks, useMasters, valuesOn } from '../support/locks';
 
 describe('A lease that is released with keepFor', () => {
   const locks = useLocks();
   const masters = useMasters(3);
-  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+  const open = locks.opener(masters);
   const isHeldByAQuorum = async (): Promise<boolean> =>
     (await valuesOn(masters, 'key')).filter((value) => value !== null).length >= 2;
 

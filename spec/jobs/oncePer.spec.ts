@@ -24,8 +24,7 @@ const PERIOD_MS = 60_000;
 describe('A job that runs once per period', () => {
   const locks = useLocks();
   const masters = useMasters(3);
-  const host = (): Locker =>
-    locks.create({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS }).mutex('job');
+  const host = (): Locker => locks.create({ connections: addressesOf(masters) }).mutex('job');
 
   it('runs on only one host, whether the others start it at the same time or later', async () => {
     const job = async (): Promise<number> => 42;
@@ -115,7 +114,7 @@ describe('A job that runs once per period', () => {
 
   /** Starts the job on a new host. The job runs until `end` is called, and fails if `end` gets an error. */
   const startJob = async (options: { retry?: boolean } = {}) => {
-    const lock = locks.create({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const lock = locks.create({ connections: addressesOf(masters) });
     let end: (error?: Error) => void = () => {};
     let onStart = (): void => {};
     const started = new Promise<void>((resolve) => (onStart = resolve));
@@ -165,7 +164,7 @@ describe('A job that runs once per period', () => {
   });
 
   it('frees its lock for other callers when it ends', async () => {
-    const prices = locks.create({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS }).readWriteLock('job');
+    const prices = locks.create({ connections: addressesOf(masters) }).readWriteLock('job');
     expect(await oncePer(prices.write, PERIOD_MS, job)).to.equal(42);
 
     expect(await prices.read.withLock(job, { timeout: 10_000 })).to.equal(42);
@@ -196,7 +195,7 @@ describe('A job that runs once per period', () => {
     });
 
     it('is run by the next host when its maxHold is reached', async () => {
-      const lock = locks.create({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+      const lock = locks.create({ connections: addressesOf(masters) });
       let [end, isLost] = [(): void => {}, false];
       const callback = ({ signal }: Lease): Promise<void> => {
         signal.addEventListener('abort', () => (isLost = true));

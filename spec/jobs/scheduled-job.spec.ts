@@ -32,7 +32,7 @@ describe('A scheduled job that three hosts start one after the other', () => {
 
   it('runs again at the next scheduled time, while the previous lock is still retained', async () => {
     await runs({ keepFor: TTL });
-    const next = await locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const next = await locks.open({ connections: addressesOf(masters) });
 
     expect(await next.tryAcquireLease('123', 'job/2026-11-30T18:53', TTL)).not.to.equal(null);
   });

@@ -5,7 +5,7 @@ import { expect } from 'chai';
 import { ConflictException } from 'pip-services4-commons-node';
 import { createSandbox } from 'sinon';
 import { campaign, oncePer, type Lease, type RedisLock } from '../../lib';
-import { thrownBy, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { thrownBy, useLocks, useMasters } from '../support/locks';
 
 const TTL = 60_000;
 
@@ -15,7 +15,7 @@ describe("A lease's signal, checked after synchronous code has run past the TTL"
   const masters = useMasters(1);
   afterEach(() => sandbox.restore());
 
-  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+  const open = locks.opener(masters);
   /** Simulates a blocked event loop: the wall clock advances by `ms`, and no timer gets to run. */
   const blockFor = (ms: number): void => {
     const { now } = Date;

@@ -3,7 +3,7 @@ import { ConflictException, InvalidStateException } from 'pip-services4-commons-
 import type { Lease } from '../../lib';
 import { describeOnMasters } from '../support/onMasters';
 import { until } from '../support/until';
-import { LONG, setForeignLock, thrownBy, GENEROUS_TIMEOUTS, useLocks, valuesOn } from '../support/locks';
+import { LONG, setForeignLock, thrownBy, useLocks, valuesOn } from '../support/locks';
 import { inBackground } from '../support/waiting';
 import { endMs, lastEndMs } from './endMs';
 import { trackHolder } from '../support/trackHolder';
@@ -14,7 +14,7 @@ const LONGER = 120_000;
 
 describeOnMasters('A lease', (fixture) => {
   const locks = useLocks();
-  const open = locks.opener(fixture, { retry_timeout: 10, ...GENEROUS_TIMEOUTS });
+  const open = locks.opener(fixture, { retry_timeout: 10 });
   const held = (lease: Lease | null): Lease => lease ?? expect.fail('the lock is held by someone else');
   const isGone = async (...keys: readonly string[]): Promise<boolean> => {
     const values = await Promise.all(keys.map((key) => valuesOn(fixture.running, key)));

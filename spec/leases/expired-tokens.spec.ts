@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
 import { existsOnAll, existsOnNone, thrownBy } from '../support/locks';
-import { GENEROUS_TIMEOUTS, useLocks, useMasters, valuesOn } from '../support/locks';
+import { useLocks, useMasters, valuesOn } from '../support/locks';
 import { until } from '../support/until';
 
 const TTL_MS = 60_000;
@@ -13,7 +13,7 @@ const crashed = `${randomUUID()} crashed 2026-01-01T00:00:00Z`;
 describe('A master with several tokens for a key', () => {
   const locks = useLocks();
   const masters = useMasters(3);
-  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+  const open = locks.opener(masters);
 
   /** Adds tokens to a key on all masters, each with the given remaining time. */
   async function add(key: string, tokens: readonly (readonly [token: string, forMs: number])[]): Promise<void> {

@@ -1,12 +1,12 @@
 import { expect } from 'chai';
 import type { FencedLease, Lease } from '../../lib';
 import { until } from '../support/until';
-import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
+import { addressesOf, LONG, useLocks, useMasters } from '../support/locks';
 
 describe('The lease that extend returns', () => {
   const locks = useLocks();
   const masters = useMasters(1);
-  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+  const open = locks.opener(masters);
 
   it('is the same lease, with the same fencing token', async () => {
     let lease: FencedLease = await (await open()).mutex('key', { fencing: true }).acquire();
@@ -43,7 +43,7 @@ describe('An auto-renewed lease that is extended by a short TTL', () => {
   const masters = useMasters(3);
 
   it('is renewed before that TTL expires', async () => {
-    const lock = await locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const lock = await locks.open({ connections: addressesOf(masters) });
     const lease = await lock.mutex('key').acquire({ ttl: LONG, autoRenew: true });
     await lease.extend(4_000);
     await until(() => lease.remaining() > 4_000 || !lease.isValid(), 'the lease is renewed or lost');

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
-import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, useLocks } from '../support/locks';
+import { addressesOf, existsOnAll, useLocks } from '../support/locks';
 import type { Master } from '../support/Master';
 import { startMasters } from '../support/masters';
 import { until } from '../support/until';
@@ -19,7 +19,7 @@ describe('A master that restarts with its data and is out of memory', () => {
   const stateOf = (lock: RedisLock) => lock.getStatus().masters[0];
 
   it('extends the locks that it has, and votes again once it has free memory', async () => {
-    const lock = await locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const lock = await locks.open({ connections: addressesOf(masters) });
     const lease = await lock.acquireLease(null, 'key', TTL_MS);
     await until(() => existsOnAll(masters, 'key'), 'all masters have the lock');
     const [full, , silent] = masters;

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { ConflictException } from 'pip-services4-commons-node';
 import { PROBE_WRITES } from '../../lib/protocol/probeWrites';
 import { existsOnAll, thrownBy } from '../support/locks';
-import { GENEROUS_TIMEOUTS, useLocks, useMasters, valuesOn } from '../support/locks';
+import { useLocks, useMasters, valuesOn } from '../support/locks';
 import { until } from '../support/until';
 
 const TTL_MS = 60_000;
@@ -17,7 +17,7 @@ describe('Masters that are out of memory', () => {
   };
   afterEach('remove the memory limit', () => setMaxMemory(0));
 
-  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+  const open = locks.opener(masters);
   /** Waits until all masters have the key, and then makes them run out of memory. */
   async function fillWith(key: string): Promise<void> {
     await until(() => existsOnAll(masters, key), 'all masters have the lock');

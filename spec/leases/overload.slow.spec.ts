@@ -1,7 +1,7 @@
 import { tracingChannel } from 'node:diagnostics_channel';
 import { expect } from 'chai';
 import type { Lease } from '../../lib';
-import { GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
 
 const OVERLOADED = /masters are healthy.*overloaded|overloaded.*masters are healthy/;
@@ -9,7 +9,7 @@ const OVERLOADED = /masters are healthy.*overloaded|overloaded.*masters are heal
 describe('An overloaded process', () => {
   const locks = useLocks();
   const masters = useMasters(1);
-  const open = locks.opener(masters, { ...GENEROUS_TIMEOUTS, logger: { warn() {} } });
+  const open = locks.opener(masters, { logger: { warn() {} } });
 
   it('says that it lost its leases to the overload, and each of them knows at once', async () => {
     const lock = await open();

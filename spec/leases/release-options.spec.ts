@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { ConfigException } from 'pip-services4-commons-node';
 import type { Lease } from '../../lib';
 import { Context } from '../../lib';
-import { addressesOf, LONG, thrownBy, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { addressesOf, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
 
 describe('The options of a release', () => {
   const locks = useLocks();
@@ -13,7 +13,7 @@ describe('The options of a release', () => {
     (lease.release as (...args: unknown[]) => Promise<unknown>).apply(lease, args);
 
   beforeEach(async () => {
-    const lock = await locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const lock = await locks.open({ connections: addressesOf(masters) });
     lease = await lock.acquireLease(null, 'nightly', LONG);
   });
 

@@ -4,7 +4,7 @@ import { RESERVED_PREFIX } from '../../lib/protocol/constants';
 import { EXCLUSIVE, type LockKind, permitKey, READER, semaphoreOf } from '../../lib/protocol/lockKinds';
 import { RELEASE } from '../../lib/protocol/release';
 import { tokenFactory } from '../../lib/protocol/token';
-import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters, valuesOn } from '../support/locks';
+import { addressesOf, existsOnAll, LONG, useLocks, useMasters, valuesOn } from '../support/locks';
 import type { Master } from '../support/Master';
 import { until } from '../support/until';
 
@@ -53,7 +53,7 @@ describe('A repair on a busy key', () => {
 
   /** Acquires a lock, and then gives the last master this value under the lock's first key, in place of the lock. */
   async function acquireExceptOnLast({ keys, acquire }: HeldLock, value: string): Promise<Lease> {
-    const lock = await locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const lock = await locks.open({ connections: addressesOf(masters) });
     await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
     const lease = await acquire(lock);
     await until(() => existsOnAll(masters, keys[0] ?? ''), 'every master has the lock');

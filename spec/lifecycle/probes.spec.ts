@@ -11,7 +11,7 @@ const TTL = 60_000;
 describe('A readiness probe on an instance that was never opened', () => {
   const locks = useLocks();
   const masters = useMasters(1);
-  const create = locks.creator(masters, GENEROUS_TIMEOUTS);
+  const create = locks.creator(masters);
   const clients = async (): Promise<number> =>
     String(await masters[0]?.command('CLIENT', 'LIST'))
       .trim()
@@ -134,7 +134,7 @@ describe('A readiness probe on an instance that was never opened', () => {
 describe('Inspecting locks through an instance that was never opened', () => {
   const locks = useLocks();
   const masters = useMasters(1);
-  const create = locks.creator(masters, GENEROUS_TIMEOUTS);
+  const create = locks.creator(masters);
 
   it('opens the instance', async () => {
     await create().mutex('key').acquire();

@@ -186,7 +186,7 @@ describe('When a membership change is rolled back, the master that had been repl
     await serverAt(servers, 2).resume();
     const lease = await hold(replaced);
     await Promise.all(masters(0, 3).map((server) => server.stop()));
-    const rolledBack = await locks.open({ connections: addressesOf(masters(0, 1, 2)), options: GENEROUS_TIMEOUTS });
+    const rolledBack = await locks.open({ connections: addressesOf(masters(0, 1, 2)) });
     await until(
       () => statesOf(rolledBack).filter((state) => state !== 'unavailable').length === 2,
       'two masters have responded',
@@ -212,7 +212,7 @@ describe('A membership that has expired and is used again', function () {
     await age(servers, 'lastHeartbeat');
     const late = proxies[2] ?? expect.fail('there is no such proxy');
     late.refuse();
-    const lock = await locks.open({ connections: addressesOf(proxies), options: { ...GENEROUS_TIMEOUTS, ...options } });
+    const lock = await locks.open({ connections: addressesOf(proxies), options });
     await until(() => statesOf(lock).filter((state) => state === 'ready').length === 2, 'two masters are ready');
     await late.accept();
 

@@ -31,7 +31,10 @@ describe('A lease in an `await using` block', function () {
     expect(outputText).not.to.match(/await using /);
     const program = join(folder, 'awaitUsing.cjs');
     writeFileSync(program, outputText);
-    const config = JSON.stringify({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, notify: false } });
+    const config = JSON.stringify({
+      connections: addressesOf(masters),
+      options: { ...GENEROUS_TIMEOUTS, notify: false },
+    });
     const { stdout } = await promisify(execFile)(process.execPath, [...TYPESCRIPT, program, config]);
 
     expect(JSON.parse(stdout)).to.eql([true, false, true, 'application error for key', true]);

@@ -1,11 +1,11 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import { describeOnMasters } from '../support/onMasters';
-import { GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
+import { LONG, useLocks } from '../support/locks';
 
 describeOnMasters('A lock with many concurrent callers', (fixture) => {
   const locks = useLocks();
-  const open = locks.opener(fixture, { retry_timeout: 10, ...GENEROUS_TIMEOUTS });
+  const open = locks.opener(fixture, { retry_timeout: 10 });
 
   it('holds a thousand keys', async () => {
     const lock = await open();

@@ -3,13 +3,13 @@ import { BadRequestException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../lib';
 import { describeOnMasters } from '../support/onMasters';
 import { until } from '../support/until';
-import { LONG, setForeignLock, thrownBy, GENEROUS_TIMEOUTS, useLocks, valuesOn } from '../support/locks';
+import { LONG, setForeignLock, thrownBy, useLocks, valuesOn } from '../support/locks';
 
 const HANDED_OVER = { token: 'token', formerTokens: [], ttl: LONG, longestTtl: LONG, fencingToken: null };
 
 describeOnMasters('A lease on several keys', (fixture) => {
   const locks = useLocks();
-  const open = locks.opener(fixture, { retry_timeout: 10, ...GENEROUS_TIMEOUTS });
+  const open = locks.opener(fixture, { retry_timeout: 10 });
 
   it('lists the keys in the given order, and locks them with one token', async () => {
     const lock = await open({ key_prefix: 'app:' });

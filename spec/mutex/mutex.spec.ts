@@ -4,20 +4,12 @@ import { spy } from 'sinon';
 import type { FencedLease, Lease, Locker, LockerOptions } from '../../lib';
 import { Renewer } from '../../lib/lease/Renewer';
 import { until } from '../support/until';
-import {
-  DEFAULT_TTL_MS,
-  existsOnNone,
-  LONG,
-  thrownBy,
-  GENEROUS_TIMEOUTS,
-  useLocks,
-  useMasters,
-} from '../support/locks';
+import { DEFAULT_TTL_MS, existsOnNone, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
 
 describe('A mutex', () => {
   const locks = useLocks(DEFAULT_TTL_MS);
   const masters = useMasters(3);
-  const create = locks.creator(masters, GENEROUS_TIMEOUTS);
+  const create = locks.creator(masters);
 
   it('has one holder at a time, across several instances', async () => {
     const counters = [create(), create(), create()].map((lock) => lock.mutex('key', { timeout: LONG }));

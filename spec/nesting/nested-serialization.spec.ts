@@ -4,7 +4,7 @@ import { ConflictException, InvalidStateException } from 'pip-services4-commons-
 import type { Lease, RedisLock } from '../../lib';
 import { until } from '../support/until';
 import { promptly } from '../support/waiting';
-import { addressesOf, thrownBy, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { addressesOf, thrownBy, useLocks, useMasters } from '../support/locks';
 
 type Keys = string | string[];
 type Callback = (lease: Lease) => Promise<unknown>;
@@ -16,7 +16,7 @@ for (const mechanism of ['within', 'reentrant'] as const) {
     let lock: RedisLock;
     let [running, maxRunning] = [0, 0];
     beforeEach(async () => {
-      lock = await locks.open({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ttl: 60_000 } });
+      lock = await locks.open({ connections: addressesOf(masters), options: { ttl: 60_000 } });
       maxRunning = 0;
     });
     const withLock = (keys: Keys, within: Lease | null, callback: Callback, timeout?: number): Promise<unknown> =>

@@ -24,7 +24,7 @@ const collectGarbage = runInNewContext('gc') as () => void;
 describe('A mutex call inside withLock', () => {
   const locks = useLocks(DEFAULT_TTL_MS);
   const masters = useMasters(3);
-  const create = locks.creator(masters, GENEROUS_TIMEOUTS);
+  const create = locks.creator(masters);
   const expectDeadlock = (call: Promise<unknown>) => thrownBy(call, InvalidStateException, 'DEADLOCK');
   const callback = async (): Promise<number> => 42;
 
@@ -88,7 +88,7 @@ describe('A mutex call inside withLock', () => {
   });
 
   it('is not checked for deadlocks if it uses a method that takes a context', async () => {
-    const lock = await locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const lock = await locks.open({ connections: addressesOf(masters) });
     const nested = lock.withLock(null, 'key', LONG, () => lock.withLock(null, 'key', LONG, { timeout: 20 }, callback));
     await thrownBy(nested, ConflictException, 'LOCK_TIMEOUT');
     const { later } = await lock.mutex('key').withLock(async () => ({ later: lock.acquireLease(null, 'key', LONG) }));
@@ -98,7 +98,7 @@ describe('A mutex call inside withLock', () => {
 
   for (const retries of [0, -1]) {
     it(`waits inside the withLock that takes a context, with retries: ${retries}`, async () => {
-      const lock = await locks.open({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, retries } });
+      const lock = await locks.open({ connections: addressesOf(masters), options: { retries } });
       const key = lock.mutex('key', { reentrant: true });
       await lock.withLock(null, 'key', LONG, async () => {
         expect(await key.tryAcquire()).to.equal(null);

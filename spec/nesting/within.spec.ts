@@ -15,7 +15,7 @@ import {
 describe('A call within a lease', () => {
   const locks = useLocks();
   const masters = useMasters(3);
-  const open = locks.opener(masters, { ...GENEROUS_TIMEOUTS, ttl: LONG });
+  const open = locks.opener(masters, { ttl: LONG });
   const callback = async (): Promise<number> => 42;
 
   it('re-enters the lock through every method', async () => {
@@ -238,7 +238,7 @@ describe('A call from inside withLock without `within`', () => {
   const callback = async (): Promise<number> => 42;
 
   it('waits like any other caller if the enclosing callback does not await it', async () => {
-    const lock = locks.create({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const lock = locks.create({ connections: addressesOf(masters) });
     const key = lock.mutex('key');
     let hasRun = false;
     const { later } = await key.withLock(async () => {

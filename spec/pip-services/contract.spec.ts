@@ -4,11 +4,11 @@ import type { RedisLock } from '../../lib';
 import { awakeMs } from '../support/AwakeClock';
 import { describeOnMasters } from '../support/onMasters';
 import { until } from '../support/until';
-import { existsOnAll, existsOnNone, LONG, thrownBy, GENEROUS_TIMEOUTS, useLocks, valuesOn } from '../support/locks';
+import { existsOnAll, existsOnNone, LONG, thrownBy, useLocks, valuesOn } from '../support/locks';
 
 describeOnMasters('A lock', (fixture) => {
   const locks = useLocks();
-  const open = locks.opener(fixture, { retry_timeout: 10, ...GENEROUS_TIMEOUTS });
+  const open = locks.opener(fixture, { retry_timeout: 10 });
 
   it('is granted for a free key, and denied to everybody for a held key', async () => {
     const [first, second] = [await open(), await open()];

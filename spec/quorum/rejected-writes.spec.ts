@@ -1,12 +1,12 @@
 import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../lib';
-import { GENEROUS_TIMEOUTS, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
+import { LONG, thrownBy, useLocks, useMasters } from '../support/locks';
 
 describe('A master that has rejected a write', () => {
   const locks = useLocks();
   const masters = useMasters(1);
-  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+  const open = locks.opener(masters);
   const requireReplicas = (count: number): unknown =>
     masters[0]?.command('CONFIG', 'SET', 'min-replicas-to-write', count);
   let lock: RedisLock;

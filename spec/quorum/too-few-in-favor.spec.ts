@@ -1,12 +1,12 @@
 import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
-import { existsOnAll, GENEROUS_TIMEOUTS, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
+import { existsOnAll, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
 
 describe('A NO_QUORUM error although a quorum of masters could vote', () => {
   const locks = useLocks();
   const masters = useMasters(3);
-  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+  const open = locks.opener(masters);
 
   it('says that too few of them were in favor', async () => {
     const lock = await open();

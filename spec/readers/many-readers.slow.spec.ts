@@ -18,7 +18,7 @@ describe('Many readers of a key', function () {
   const masters = useMasters(3);
   const locks = useLocks();
   const connections = (): ReturnType<typeof addressesOf> => addressesOf(masters);
-  const open = locks.opener({ connections }, GENEROUS_TIMEOUTS);
+  const open = locks.opener({ connections });
   const read = (lock: RedisLock, ttlMs = TTL_MS): Promise<Lease> => lock.acquireLease(null, 'prices', ttlMs, SHARED);
   const fill = (lock: RedisLock): Promise<readonly Lease[]> =>
     Promise.all(Array.from({ length: READERS }, () => read(lock)));

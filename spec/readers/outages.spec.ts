@@ -3,7 +3,7 @@ import { GUARD_KEY } from '../../lib/protocol/constants';
 import { READER } from '../../lib/protocol/lockKinds';
 import { tokenFactory } from '../../lib/protocol/token';
 import { MERGE_LOCKS } from '../../lib/protocol/mergeLocks';
-import { addressesOf, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { addressesOf, useLocks, useMasters } from '../support/locks';
 import type { Master } from '../support/Master';
 import { until } from '../support/until';
 
@@ -17,7 +17,7 @@ describe('Read locks', () => {
 
   it('are not granted if another program holds the key, even with an empty value', async () => {
     for (const master of masters) await master.command('SET', 'prices', '', 'PX', TTL_MS);
-    const lock = await locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const lock = await locks.open({ connections: addressesOf(masters) });
     const { read, write } = lock.readWriteLock('prices');
 
     expect(await write.tryAcquire()).to.equal(null);
@@ -54,7 +54,7 @@ describe('Read locks', () => {
     ];
     for (const master of masters) await master.command(...setUser);
     const connections = addressesOf(masters).map((address) => ({ ...address, ...credential }));
-    const lock = await locks.open({ connections, options: GENEROUS_TIMEOUTS });
+    const lock = await locks.open({ connections });
     const { read, write } = lock.readWriteLock('prices', { ttl: TTL_MS });
     const [first, second] = [await read.acquire(), await read.acquire()];
 
@@ -64,7 +64,7 @@ describe('Read locks', () => {
   });
 
   it('are repaired by the next extension, even while a writer waits', async () => {
-    const lock = await locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const lock = await locks.open({ connections: addressesOf(masters) });
     const { read, write } = lock.readWriteLock('prices', { ttl: TTL_MS, timeout: LONG_MS });
     const [first] = [await read.acquire(), await read.acquire()];
     const tokens = async (): Promise<readonly string[]> =>

@@ -1,14 +1,6 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
-import {
-  addressesOf,
-  existsOnAll,
-  existsOnNone,
-  GENEROUS_TIMEOUTS,
-  LONG,
-  useLocks,
-  useMasters,
-} from '../support/locks';
+import { addressesOf, existsOnAll, existsOnNone, LONG, useLocks, useMasters } from '../support/locks';
 import { useSlowRecoveries } from '../support/slowRecoveries';
 import { until } from '../support/until';
 
@@ -22,7 +14,7 @@ describe('Data loss on a master', function () {
 
   /** Opens a lock and waits until all masters vote. */
   const open = async (options: object = {}): Promise<RedisLock> => {
-    const lock = await locks.open({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } });
+    const lock = await locks.open({ connections: addressesOf(masters), options });
     await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
     return lock;
   };

@@ -213,7 +213,7 @@ describe('Masters that only short jobs use', function () {
       await leaveMarker(servers);
       await restarted().restartEmpty();
       await restarted().command('HSET', MARKER, 'field', 'value');
-      const lock = await locks.open({ connections: addressesOf(servers), options: GENEROUS_TIMEOUTS });
+      const lock = await locks.open({ connections: addressesOf(servers) });
       await until(() => lock.getStatus().masters[2]?.lastError?.includes('retried') === true, 'the copy has failed');
       await lock.close(null);
       await restarted().command('DEL', MARKER);
@@ -287,7 +287,7 @@ describe('Masters that only short jobs use', function () {
       await abandonCopy(HOUR_MS);
       const [membershipId = ''] = await membershipIdsOf(restarted());
       await leaveClaim(restarted(), membershipId);
-      const lock = await locks.open({ connections: addressesOf(servers), options: GENEROUS_TIMEOUTS });
+      const lock = await locks.open({ connections: addressesOf(servers) });
       const isWaiting = (): boolean => lock.getStatus().masters[2]?.lastError?.includes('another process') === true;
       await until(() => isWaiting() || isReady(lock), 'the process has seen the claim');
 
@@ -322,7 +322,7 @@ describe('Masters that only short jobs use', function () {
 
     it('grant locks at once after a long stop, if they start one by one after the service', async () => {
       await useAndStop(HOUR_MS);
-      const lock = locks.create({ connections: addressesOf(servers), options: GENEROUS_TIMEOUTS });
+      const lock = locks.create({ connections: addressesOf(servers) });
       const opening = lock.open(null);
       for (const server of servers) {
         await server.start();
@@ -362,7 +362,7 @@ describe('Masters that only short jobs use', function () {
     it('are quarantined after a long stop while one of them stays down', async () => {
       await useAndStop(HOUR_MS);
       await Promise.all(servers.slice(1).map((server) => server.start()));
-      const lock = await locks.open({ connections: addressesOf(servers), options: GENEROUS_TIMEOUTS });
+      const lock = await locks.open({ connections: addressesOf(servers) });
 
       expect(await attempt(lock, 'job')).to.equal('NO_QUORUM');
     });

@@ -97,7 +97,7 @@ describe('A recovering master that other instances also use', function () {
       const lock = await openThree({ restart_guard: GUARD_MS });
       const [first, second, , fourth] = masters as readonly [Master, Master, Master, Master];
       const connections = addressesOf([first, second, fourth]);
-      const other = await locks.open({ connections, options: { ...GENEROUS_TIMEOUTS, restart_guard: GUARD_MS } });
+      const other = await locks.open({ connections, options: { restart_guard: GUARD_MS } });
       if (!isNew) await waitForState(other, 'ready', 0, 1, 2);
       await lock.acquireLock('123', 'held', LONG);
       await other.acquireLock('123', 'of the other list', LONG);

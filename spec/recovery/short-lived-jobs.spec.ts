@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { addressesOf, GENEROUS_TIMEOUTS, useLocks } from '../support/locks';
+import { addressesOf, useLocks } from '../support/locks';
 import type { RedisServer } from '../support/RedisServer';
 import { age, attempt, retainWithout, openSettled, useServers } from './setup';
 
@@ -11,7 +11,7 @@ describe('Short-lived jobs', function () {
   const lastThree = (): readonly RedisServer[] => servers.slice(2);
 
   const runJob = async (endpoints: readonly RedisServer[], key: string): Promise<unknown> => {
-    const lock = await locks.open({ connections: addressesOf(endpoints), options: GENEROUS_TIMEOUTS });
+    const lock = await locks.open({ connections: addressesOf(endpoints) });
     const result = await attempt(lock, key);
     await lock.close(null);
     return result;

@@ -1,14 +1,6 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
-import {
-  existsOnAll,
-  existsOnNone,
-  GENEROUS_TIMEOUTS,
-  postponeExpiry,
-  useLocks,
-  useMasters,
-  valuesOn,
-} from '../support/locks';
+import { existsOnAll, existsOnNone, postponeExpiry, useLocks, useMasters, valuesOn } from '../support/locks';
 import type { Master } from '../support/Master';
 import { until } from '../support/until';
 import { incarnationOf, admissionOf } from '../support/guardRecords';
@@ -48,7 +40,7 @@ describe('Three masters that lose their data in turn, each after the previous on
 
   const locks = useLocks();
   const masters = useMasters(3);
-  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+  const open = locks.opener(masters);
 
   for (const [how, lose] of LOSSES) {
     it(`keep a renewed lease exclusive, and grant other keys throughout: ${how}`, async () => {
@@ -85,7 +77,7 @@ describe('Five masters, up to two of which lose their data at once', function ()
 
   const locks = useLocks();
   const masters = useMasters(5);
-  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+  const open = locks.opener(masters);
 
   for (const [how, lose] of LOSSES) {
     it(`issue increasing fencing tokens: ${how}`, async () => {

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
-import { GENEROUS_TIMEOUTS, LONG, useLocks, useMasters, useProxies } from '../support/locks';
+import { LONG, useLocks, useMasters, useProxies } from '../support/locks';
 import { until } from '../support/until';
 
 describe('The async context of a request', () => {
@@ -25,7 +25,7 @@ describe('The async context of a request', () => {
     request.disable();
   });
 
-  const create = locks.creator(proxies, GENEROUS_TIMEOUTS);
+  const create = locks.creator(proxies);
 
   async function expectBackgroundCommands(): Promise<void> {
     senders = [];

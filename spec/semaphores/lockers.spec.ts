@@ -9,7 +9,7 @@ describe('Semaphores and read-write locks', function () {
   this.timeout(60_000);
   const masters = useMasters(3);
   const locks = useLocks(TTL_MS);
-  const create = locks.creator(masters, GENEROUS_TIMEOUTS);
+  const create = locks.creator(masters);
 
   it('offer the methods of a mutex on a semaphore', async () => {
     const reports = create().semaphore('reports', 2, { ttl: TTL_MS });

@@ -19,7 +19,7 @@ describe('A semaphore with many permits', function () {
   this.timeout(120_000);
   const masters = useMasters(3);
   const locks = useLocks();
-  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+  const open = locks.opener(masters);
   const fill = (lock: RedisLock, count: number) =>
     Promise.all(Array.from({ length: count }, () => lock.acquireLease(null, 'uploads', TTL_MS, WAIT_FOR_PERMIT)));
   const attempt = (lock: RedisLock) => lock.tryAcquireLease(null, 'uploads', TTL_MS, { places: PERMITS });

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { permitKey } from '../../lib/protocol/lockKinds';
-import { GENEROUS_TIMEOUTS, useLocks, useMasters, useProxies } from '../support/locks';
+import { useLocks, useMasters, useProxies } from '../support/locks';
 import { until } from '../support/until';
 
 const TTL_MS = 60_000;
@@ -12,7 +12,7 @@ describe('A full semaphore whose two permits are each missing on a different mas
   const masters = useMasters(3);
   const proxies = useProxies(masters);
   const locks = useLocks();
-  const open = locks.opener(proxies, { ...GENEROUS_TIMEOUTS, retry_timeout: RETRY_MS, retry_jitter: 0 });
+  const open = locks.opener(proxies, { retry_timeout: RETRY_MS, retry_jitter: 0 });
 
   it('does not make a waiter ask for the two permits in a busy loop', async () => {
     const [holder, waiter] = [await open(), await open()];

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
-import { GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
+import { LONG, useLocks, useMasters } from '../support/locks';
 
 const TTL_MS = LONG;
 const PERMITS = 3;
@@ -12,7 +12,7 @@ for (const size of [1, 3, 5]) {
     this.timeout(60_000);
     const masters = useMasters(size);
     const locks = useLocks();
-    const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+    const open = locks.opener(masters);
 
     it('has as many holders as permits, and never more', async () => {
       const clients = await Promise.all(Array.from({ length: CLIENTS }, open));

@@ -16,7 +16,7 @@ describe('A semaphore with a free permit, whose first refusal takes longer than 
   beforeEach(async () => {
     // Every call then asks for the first permit first, and that one is taken.
     sandbox.stub(Math, 'random').returns(0);
-    const other = await locks.opener(masters, GENEROUS_TIMEOUTS)();
+    const other = await locks.opener(masters)();
     await other.semaphore('exports', 2, { ttl: LONG }).acquire();
   });
 

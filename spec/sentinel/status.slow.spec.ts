@@ -57,7 +57,7 @@ describe('redlock status --all with a Sentinel group among three masters', () =>
     await until(() => reports(followers[0], 'SENTINELS', `port,${leader.port}`), 'the leader is known', PATIENT_MS);
   });
   beforeEach('set up the masters', async () => {
-    const lock = await locks.open({ connections: urisWith([leader]), options: GENEROUS_TIMEOUTS });
+    const lock = await locks.open({ connections: urisWith([leader]) });
     await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
   });
   afterEach(() => linkToLeader.pass());
@@ -111,7 +111,7 @@ describe('redlock status --all with a Sentinel group among three masters', () =>
     });
 
     it('leaves status without --all, and locking, as they are', async () => {
-      const lock = await locks.open({ connections: urisWith([leader]), options: GENEROUS_TIMEOUTS });
+      const lock = await locks.open({ connections: urisWith([leader]) });
       await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
 
       expect(await lock.tryAcquireLock(null, 'key', LONG)).to.equal(true);

@@ -37,7 +37,7 @@ describe('The loggers, counters and tracers of a lock', () => {
         references.put(new Descriptor('app', type, 'x', 'y', '1.0'), component);
     }
     const config = { connections: addressesOf(masters), credential: { password: PASSWORD }, ...extraConfig };
-    return locks.create({ ...config, options: { ...GENEROUS_TIMEOUTS, retry_timeout: 10, ...options } }, references);
+    return locks.create({ ...config, options: { retry_timeout: 10, ...options } }, references);
   };
 
   /**

@@ -3,7 +3,7 @@ import type { RedisLock } from '../../lib';
 import type { Master } from '../support/Master';
 import { startMasters } from '../support/masters';
 import { until } from '../support/until';
-import { addressesOf, existsOnNone, GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
+import { addressesOf, existsOnNone, LONG, useLocks } from '../support/locks';
 
 const PASSWORD = 'sesame';
 const NAMES = ['primary-a', 'primary-b', 'primary-c'] as const;
@@ -42,7 +42,7 @@ describe('A lock without a logger', () => {
       NAMES[index],
       { ...address, password: passwords[index] },
     ]);
-    return locks.open({ connections: Object.fromEntries(sections), options: GENEROUS_TIMEOUTS });
+    return locks.open({ connections: Object.fromEntries(sections) });
   };
   const labelOf = (index: number): string => `Redis master ${NAMES[index]} (127.0.0.1:${masters[index]?.port})`;
   /** Node delivers process warnings asynchronously. */

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
-import { addressesOf, LONG, thrownBy, GENEROUS_TIMEOUTS, useLocks } from '../support/locks';
+import { addressesOf, LONG, thrownBy, useLocks } from '../support/locks';
 import { useSlowRecoveries } from '../support/slowRecoveries';
 import { until } from '../support/until';
 import { openSettled, serverAt, statesOf, useServers } from '../recovery/setup';
@@ -20,7 +20,7 @@ describe('A guard record written by a newer version of this library', function (
     const records = (): Promise<unknown> =>
       Promise.all(servers.map((server) => server.command('HGETALL', 'redlock:guard')));
     const before = await records();
-    const opening = locks.open({ connections: addressesOf(servers), options: GENEROUS_TIMEOUTS });
+    const opening = locks.open({ connections: addressesOf(servers) });
     const { details } = await thrownBy(opening, ConnectionException, 'NO_QUORUM');
 
     expect(details.getAsString('masters')).to.include('is used by a newer version of this library');

@@ -19,7 +19,7 @@ describe('A caller that finds a key free while another caller has been waiting f
     endpoints: readonly { port: number }[] = masters,
   ): Promise<RedisLock> => {
     const [holder, lock] = [
-      await locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS }),
+      await locks.open({ connections: addressesOf(masters) }),
       await locks.open({ connections: addressesOf(endpoints), options }),
     ];
     await acquireEverywhere(holder, masters, 'before');

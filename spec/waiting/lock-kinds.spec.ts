@@ -1,22 +1,13 @@
 import { expect } from 'chai';
 import { until } from '../support/until';
-import {
-  addressesOf,
-  DEFAULT_TTL_MS,
-  existsOnNone,
-  GENEROUS_TIMEOUTS,
-  LONG,
-  useLocks,
-  useMasters,
-  useProxies,
-} from '../support/locks';
+import { addressesOf, DEFAULT_TTL_MS, existsOnNone, LONG, useLocks, useMasters, useProxies } from '../support/locks';
 import { acquireEverywhere, inBackground, NO_POLLING, promptly, untilWaiting } from '../support/waiting';
 
 describe('A caller for whom the lock is available', () => {
   const masters = useMasters(1);
   const proxies = useProxies(masters);
   const locks = useLocks(DEFAULT_TTL_MS);
-  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+  const open = locks.opener(masters);
 
   it('sends its own attempt, even if an earlier caller in its process found no free permit', async () => {
     const [here, there] = [await open(), await open()];
@@ -40,7 +31,7 @@ describe('A caller for whom the lock is available', () => {
 
   it('overtakes a waiter that has frozen just after its last attempt', async () => {
     const [holder, second] = [await open(), await open(NO_POLLING)];
-    const first = await locks.open({ connections: addressesOf(proxies), options: GENEROUS_TIMEOUTS });
+    const first = await locks.open({ connections: addressesOf(proxies) });
     await acquireEverywhere(holder, masters);
     // A multi-key waiter polls, so its keepalive is fresh when it freezes.
     const frozen = inBackground(first.acquireLease(null, ['key', 'other'], LONG, { timeout: LONG }));

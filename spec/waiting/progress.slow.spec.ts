@@ -118,7 +118,7 @@ for (const target of ['3 masters', 'memory://'] as const) {
 describe('A caller without a timeout that finds the key reserved for another waiter', () => {
   const masters = useMasters(3);
   const locks = useLocks();
-  const open = locks.opener(masters, { ...GENEROUS_TIMEOUTS, retry_timeout: CHANGE_INTERVAL_MS });
+  const open = locks.opener(masters, { retry_timeout: CHANGE_INTERVAL_MS });
   const reserve = (keys: readonly string[], ms: number): Promise<unknown> =>
     Promise.all(
       masters.flatMap((master) => keys.map((key) => master.command('SET', key, `${RESERVED_PREFIX}another`, 'PX', ms))),
@@ -174,7 +174,7 @@ describe("A caller without a timeout, after one of the holders' masters has died
   const locks = useLocks();
 
   it('gives up on two keys that each remain on a different master', async () => {
-    const lock = await locks.open({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
+    const lock = await locks.open({ connections: addressesOf(masters) });
     for (const [index, key] of ['a', 'b'].entries())
       await masters[index]?.command('SET', key, tokenFactory('other')(), 'PX', 60_000);
     await masters[2]?.kill();

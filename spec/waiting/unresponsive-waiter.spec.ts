@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { setForeignLock, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
+import { setForeignLock, useLocks, useMasters } from '../support/locks';
 import { keysOn } from '../support/waiting';
 import { until } from '../support/until';
 
@@ -11,7 +11,7 @@ const SHARED = { shared: true, timeout: LONG_MS } as const;
 describe('A waiting writer', () => {
   const masters = useMasters(3);
   const locks = useLocks(TTL_MS);
-  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+  const open = locks.opener(masters);
 
   /**
    * Starts a writer that waits without retrying. Returns a function that aborts it, and the key of its waiter
