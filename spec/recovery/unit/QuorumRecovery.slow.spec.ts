@@ -168,6 +168,12 @@ describe('A call, while its process restores the masters that it needs for a quo
     expect(await outcomeOf(lock.list(), ROUND_MS)).to.equal(true);
   });
 
+  it('does not wait with inspect, which needs no quorum', async () => {
+    const lock = await openAfterIdleRestarts();
+
+    expect(await outcomeOf(lock.inspect('key'), ROUND_MS)).to.equal(true);
+  });
+
   it('does not wait for a quarantine', async () => {
     const lock = await masters.open();
     masters.all.slice(1).forEach(restartEmpty);
