@@ -289,7 +289,9 @@ export class StepRunner {
       const session = `${environment.random.uuid()} user=17`;
       server.keyspace.set(key, session, server.clockMs() + SESSION_MS);
       checker.foreignData.add(server, key, session);
-    } else if (server.keyspace.get(key) === null) {
+    } else if (server.keyspace.get(key) === null && (server.node?.rejectionFor([key]) ?? null) === null) {
+      // A cluster node redirects other clients too. If it stored a foreign lock in place of a key that has migrated, it
+      // would answer for that key again, and tell the holder that its lock is gone.
       server.keyspace.set(key, 'foreign', server.clockMs() + step.ms);
     }
   }

@@ -1,6 +1,6 @@
 import type { Schedule } from './Schedule';
 
-/** Shrunk schedules that once produced a violation, each named after the bug in the library or in a checker. */
+/** Shrunk schedules that once produced a violation, each named after the bug in the library or the simulation. */
 export const REGRESSIONS: Readonly<Record<string, Schedule>> = {
   'a recovered master kept an expired token for as long as another token of the same key': {
     seed: 0,
@@ -326,7 +326,26 @@ export const REGRESSIONS: Readonly<Record<string, Schedule>> = {
       { afterMs: 5, kind: 'once-per', client: 1, ...retriedJob() },
     ],
   },
+  'the simulation put a foreign lock on a node from which the key had migrated, so a release found the lock lost': {
+    seed: 0,
+    masters: 3,
+    clients: 2,
+    latencyMs: 5,
+    cluster: { nodeTimeoutMs: 2000, needsAllSlots: false, votes: [0, 1, 2], hasSpareNode: false },
+    steps: [
+      { afterMs: 1, kind: 'foreign-lock', master: 0, key: 'a', ms: 300 },
+      { afterMs: 0, kind: 'acquire', client: 0, keys: ['a'], ttlMs: 30_000, timeoutMs: 0, ...fenced() },
+      { afterMs: 500, kind: 'move-slot', master: 1, nth: 0, ms: 9000 },
+      { afterMs: 0, kind: 'release', nth: 0 },
+      { afterMs: 1, kind: 'foreign-lock', master: 0, key: 'a', ms: 300 },
+      { afterMs: 1, kind: 'foreign-lock', master: 1, key: 'a', ms: 300 },
+    ],
+  },
 };
+
+function fenced() {
+  return { ...plain(null), isFenced: true };
+}
 
 function hangingFlight() {
   return { key: 'x', timeoutMs: 12_000, outcome: 'value', ttlMs: 3000, maxHoldMs: 1500, workMs: 10_000 } as const;
