@@ -1,5 +1,6 @@
 import { Cluster, Redis } from 'ioredis';
 import { Redlock, RedisLock, type RedisConnectionConfig, type RedisLockOptions } from '../../lib';
+import { LIFECYCLE } from '../../lib/api/internalMembers';
 import { GENEROUS_TIMEOUTS } from '../support/locks';
 import { PATIENT_MS, until } from '../support/until';
 
@@ -77,6 +78,10 @@ export class Client {
     const clients = [...this.redlock.clients] as (Redis | Cluster)[];
     // `quit` would connect a client that was never used, and would wait for a server that is down.
     for (const client of clients) Object.assign(client, { quit: () => client.disconnect() });
+    const leases = this.lock[LIFECYCLE].session?.leases.validLeases() ?? [];
     await Promise.all([this.lock.close(null), this.redlock.quit()]);
+    // A lease that is still held polls for its expiry, and would add its timers to the fake clock of a later spec. A
+    // hand-over ends it, and leaves the lock on the masters.
+    for (const lease of leases) if (lease.isValid()) lease.handOver();
   }
 }

@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { context, metrics, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { type DataPoint, MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics';
@@ -59,6 +60,13 @@ export function useSdk(): Sdk {
   });
   afterEach('stop OpenTelemetry', () => {
     instrumentation.telemetry = null;
+    sdk.stop();
+  });
+  // Each `instrumentLocks` polls once a second until it finds an SDK. It would otherwise go on for the rest of the run, and
+  // add its timers to the fake clock of a later spec.
+  after('let the library find an SDK', async () => {
+    sdk.start();
+    await sleep(1_100);
     sdk.stop();
   });
   return sdk;
