@@ -137,7 +137,7 @@ const masterOf = async (config: LockConfig): Promise<MasterEndpoint> =>
 
 describe('The options of Redis clients', () => {
   for (const [place, parse] of Object.entries(PLACES)) {
-    it(`are applied, rejected or reported ${place}, if they decide the place, the login or TLS`, async () => {
+    it(`are applied, rejected or reported ${place}, if they decide the address, the credentials or TLS`, async () => {
       const ignored: string[] = [];
       for (const [name, examples] of Object.entries<readonly Example[]>(CRITICAL)) {
         for (const [value, isApplied] of examples) {
