@@ -4,7 +4,7 @@ import type { Lease, RedisLock } from '../lib';
 import { nowMs } from './clock';
 import { CONTENDED, PROBE } from './keys';
 import type { Timing } from './messages';
-import type { Random } from './Random';
+import type { Random } from '../spec/support/Random';
 import type { Operation, WorkerLog } from './WorkerLog';
 
 /**

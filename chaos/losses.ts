@@ -1,6 +1,6 @@
 /** Plans the data losses of a chaos schedule, spaced so that they stay within the library's assumptions. */
 import { minorityOf, type Scenario, type Step } from './Action';
-import { Random } from './Random';
+import { Random } from '../spec/support/Random';
 
 export interface Span {
   readonly fromMs: number;

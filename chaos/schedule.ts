@@ -1,7 +1,7 @@
 /** Plans the faults of a chaos run from its seed. */
 import type { Action, LinkFault, Scenario, Step } from './Action';
 import { planLosses, type Reservation, type Span } from './losses';
-import { Random } from './Random';
+import { Random } from '../spec/support/Random';
 
 /** A series of faults on one target. Each fault ends before the next one begins. */
 interface Lane {

@@ -5,7 +5,7 @@ import { nowMs } from './clock';
 import { Contender } from './Contender';
 import { KEY_PREFIX } from './keys';
 import type { Job, Order, Report } from './messages';
-import { Random } from './Random';
+import { Random } from '../spec/support/Random';
 import { installRoutes } from './routes';
 import { WorkerLog } from './WorkerLog';
 

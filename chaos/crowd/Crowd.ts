@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { RedisLock, type Locker } from '../../lib';
 import type { Master } from '../../spec/support/Master';
 import { TcpProxy } from '../../spec/support/TcpProxy';
-import { Random } from '../Random';
+import { Random } from '../../spec/support/Random';
 import { HolderCounter } from './HolderCounter';
 
 const CLIENTS = 20;

@@ -1,7 +1,7 @@
 /** The calls that one client makes with one library. Every library gets the same workload. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nowMs } from '../clock';
-import { Random } from '../Random';
+import { Random } from '../../spec/support/Random';
 import type { WorkerLog } from '../WorkerLog';
 import { SHARED_KEYS, type ClientEvent, type LibraryName, type Role } from './history';
 import type { Grant, WithLock } from './libraries';

@@ -1,5 +1,5 @@
+import { Random } from '../../support/Random';
 import { EventQueue, Phase, type Event } from './EventQueue';
-import { Random } from './Random';
 import type { SimulatedProcess } from './SimulatedProcess';
 
 /**

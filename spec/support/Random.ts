@@ -2,7 +2,6 @@
  * A seeded random number generator (mulberry32). The path selects an independent stream. Each part of a schedule has
  * its own stream, so that changing one part does not change the others.
  */
-
 export class Random {
   #state: number;
 
@@ -22,9 +21,22 @@ export class Random {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 0x1_0000_0000;
   }
 
+  /** A number in the range [low, high). */
+  between(low: number, high: number): number {
+    return low + this.next() * (high - low);
+  }
+
   /** An integer from `low` to `high`, inclusive. */
   integer(low: number, high: number): number {
-    return Math.floor(low + this.next() * (high - low + 1));
+    return Math.floor(this.between(low, high + 1));
+  }
+
+  hex(digits: number): string {
+    return Array.from({ length: digits }, () => this.integer(0, 15).toString(16)).join('');
+  }
+
+  uuid(): string {
+    return `${this.hex(8)}-0000-4000-8000-${this.hex(12)}`;
   }
 
   /** True with this probability. */
