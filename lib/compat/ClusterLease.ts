@@ -13,9 +13,9 @@ import type { ReleaseOutcome } from '../lease/leaseData';
 import { abortOnRead, onLeaseEnd } from '../lease/leaseSignal';
 import type { Renewable } from '../lease/Renewer';
 import { leasesWithSharedToken } from '../lease/sharedTokens';
-import { ExpiryTimer } from '../time/ExpiryTimer';
-import { withTimeout } from '../time/sleep';
-import { Stopwatch, systemClock } from '../time/Stopwatch';
+import { ExpiryTimer } from '../runtime/ExpiryTimer';
+import { withTimeout } from '../runtime/sleep';
+import { Stopwatch, systemClock } from '../runtime/Stopwatch';
 import type { PlainKeySet } from './PlainKeyQuorum';
 import { PlainKeyError, type WriteResult } from './PlainKeys';
 

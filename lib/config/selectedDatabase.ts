@@ -1,5 +1,5 @@
 /** Determines which database an injected client is using, which may differ from the one in its options. */
-import { withTimeout } from '../time/sleep';
+import { withTimeout } from '../runtime/sleep';
 import { isCluster, readClientSettings } from './clientSettings';
 import { isSentinelClient } from './sentinelClient';
 

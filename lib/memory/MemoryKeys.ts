@@ -1,8 +1,8 @@
 /** The lock keys of a `memory://` master: who holds each key, and until when. */
 import { RESERVED_PREFIX } from '../protocol/constants';
 import { kindOf } from '../protocol/lockKinds';
-import { ShortLivedMap } from '../time/ShortLivedMap';
-import { ForwardClock } from '../time/Stopwatch';
+import { ShortLivedMap } from '../runtime/ShortLivedMap';
+import { ForwardClock } from '../runtime/Stopwatch';
 
 /** One token on a key. As on a real master, a reservation is stored in place of a token. */
 export interface KeyHolder {

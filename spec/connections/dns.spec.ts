@@ -1,7 +1,7 @@
 import dns from 'node:dns';
 import { expect } from 'chai';
 import { createSandbox } from 'sinon';
-import { Backoff } from '../../lib/time/Backoff';
+import { Backoff } from '../../lib/runtime/Backoff';
 import { addressesOf, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
 

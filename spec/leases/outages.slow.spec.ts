@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { ConflictException, ConnectionException, InvalidStateException } from 'pip-services4-commons-node';
 import type { Lease, RedisLock } from '../../lib';
 import { GUARD_KEY } from '../../lib/protocol/constants';
-import { Stopwatch, systemClock } from '../../lib/time/Stopwatch';
+import { Stopwatch, systemClock } from '../../lib/runtime/Stopwatch';
 import {
   existsOnAll,
   existsOnNone,

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { SinonFakeTimers } from 'sinon';
 import type { Lease, Locker, RedisLock } from '../../lib';
-import { sleep } from '../../lib/time/sleep';
+import { sleep } from '../../lib/runtime/sleep';
 import { TIMERS, useFakeTimerScope } from '../support/fakeTimers';
 import { useLocks } from '../support/locks';
 

@@ -4,7 +4,7 @@
  */
 import { LockCopier } from '../../lib/admission/LockCopier';
 import { MasterError } from '../../lib/master/errors';
-import { sleep } from '../../lib/time/sleep';
+import { sleep } from '../../lib/runtime/sleep';
 
 const RECOVERY_MS = 2_000;
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
-import { sleep } from '../../lib/time/sleep';
+import { sleep } from '../../lib/runtime/sleep';
 import { until } from '../support/until';
 import { DEFAULT_TTL_MS, LONG, useLocks, useMasters } from '../support/locks';
 import { acquireEverywhere, inBackground, NO_POLLING, promptly, untilWaiting } from '../support/waiting';

@@ -4,7 +4,7 @@ import { ACQUIRE_CHANNEL } from '../../../lib/observe/tracing';
 import { QUEUE_PREFIX } from '../../../lib/protocol/constants';
 import { FlightCall } from '../../../lib/recipes/FlightCall';
 import { FlightGroup } from '../../../lib/recipes/FlightGroup';
-import { Stopwatch, systemClock } from '../../../lib/time/Stopwatch';
+import { Stopwatch, systemClock } from '../../../lib/runtime/Stopwatch';
 import { gate } from '../../support/gate';
 import { GUARD_MS, useVirtualMasters } from '../../support/virtualMasters';
 

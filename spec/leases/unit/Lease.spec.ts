@@ -8,7 +8,7 @@ import { Renewer } from '../../../lib/lease/Renewer';
 import { QuorumLock, type ExtendResult, type Validity } from '../../../lib/quorum/QuorumLock';
 import { RoundLimiter } from '../../../lib/quorum/RoundLimiter';
 import { releaseVerdict, Votes, type Verdict } from '../../../lib/quorum/Votes';
-import { Stopwatch, systemClock } from '../../../lib/time/Stopwatch';
+import { Stopwatch, systemClock } from '../../../lib/runtime/Stopwatch';
 import { votersAt } from '../../quorum/unit/voters';
 
 const TTL_MS = 1000;

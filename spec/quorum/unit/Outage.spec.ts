@@ -4,7 +4,7 @@ import { type MasterErrorKind, MasterError } from '../../../lib/master/errors';
 import type { Master } from '../../../lib/master/Master';
 import { type MasterState, nonVotingState } from '../../../lib/master/MasterState';
 import { Outage, OutageLimit } from '../../../lib/quorum/Outage';
-import { MAX_BACKOFF_MS } from '../../../lib/time/Backoff';
+import { MAX_BACKOFF_MS } from '../../../lib/runtime/Backoff';
 
 const LIMIT_MS = 3_000;
 const NODE_TIMEOUT_MS = 500;

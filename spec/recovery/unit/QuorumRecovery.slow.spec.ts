@@ -4,7 +4,7 @@ import type { RedisLock } from '../../../lib';
 import { LockCopier } from '../../../lib/admission/LockCopier';
 import { MasterError } from '../../../lib/master/errors';
 import { MAX_RECOVERY_WAIT_MS } from '../../../lib/quorum/QuorumRecovery';
-import { sleep } from '../../../lib/time/sleep';
+import { sleep } from '../../../lib/runtime/sleep';
 import { GUARD_MS, restartEmpty, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';
 
 /** Much longer than the default wait of a call. */

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { restore, stub } from 'sinon';
-import { Backoff } from '../../../lib/time/Backoff';
+import { Backoff } from '../../../lib/runtime/Backoff';
 
 describe('Backoff', () => {
   afterEach(restore);

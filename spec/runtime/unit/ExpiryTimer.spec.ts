@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
-import { ExpiryTimer, ExpiryPoller } from '../../../lib/time/ExpiryTimer';
+import { ExpiryTimer, ExpiryPoller } from '../../../lib/runtime/ExpiryTimer';
 import { activeTimers } from '../../support/activeTimers';
 
 /** Longer than `setTimeout` supports. */

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { ShortLivedMap } from '../../../lib/time/ShortLivedMap';
+import { ShortLivedMap } from '../../../lib/runtime/ShortLivedMap';
 
 /** Enough additions for several copies of a small map. */
 const MANY = 1_000;

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
-import { Stopwatch, systemClock, type Clock } from '../../../lib/time/Stopwatch';
+import { Stopwatch, systemClock, type Clock } from '../../../lib/runtime/Stopwatch';
 
 class ManualClock implements Clock {
   monotonic = 1_000;

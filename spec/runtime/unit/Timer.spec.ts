@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
-import { LostTimerGuard } from '../../../lib/time/lostTimers';
-import { timerGeneration } from '../../../lib/time/fakeTimers';
-import { settlesWithin } from '../../../lib/time/sleep';
-import { SharedTimer, Timer } from '../../../lib/time/Timer';
+import { LostTimerGuard } from '../../../lib/runtime/lostTimers';
+import { timerGeneration } from '../../../lib/runtime/fakeTimers';
+import { settlesWithin } from '../../../lib/runtime/sleep';
+import { SharedTimer, Timer } from '../../../lib/runtime/Timer';
 import { activeTimers } from '../../support/activeTimers';
 
 const nothing = (): void => {};

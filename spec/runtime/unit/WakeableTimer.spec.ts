@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { createSandbox, useFakeTimers, type SinonFakeTimers } from 'sinon';
-import { MAX_TIMER_MS } from '../../../lib/time/Timer';
-import { WakeableTimer, type WakeReason } from '../../../lib/time/WakeableTimer';
+import { MAX_TIMER_MS } from '../../../lib/runtime/Timer';
+import { WakeableTimer, type WakeReason } from '../../../lib/runtime/WakeableTimer';
 import { flushPromises } from '../../waiting/unit/localWaiters';
 
 describe('WakeableTimer', () => {

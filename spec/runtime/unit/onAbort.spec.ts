@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { getEventListeners } from 'node:events';
 import { spy } from 'sinon';
-import { onAbort } from '../../../lib/time/onAbort';
+import { onAbort } from '../../../lib/runtime/onAbort';
 
 describe('onAbort', () => {
   let controller: AbortController;

@@ -1,7 +1,7 @@
 import { getEventListeners } from 'node:events';
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
-import { Notifier, sleep, withTimeout } from '../../../lib/time/sleep';
+import { Notifier, sleep, withTimeout } from '../../../lib/runtime/sleep';
 import { activeTimers } from '../../support/activeTimers';
 
 const LONG_MS = 60_000;

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { AwaiterSearch } from '../../../lib/time/stackTrace';
+import { AwaiterSearch } from '../../../lib/runtime/stackTrace';
 import { gate } from '../../support/gate';
 
 interface Candidate {

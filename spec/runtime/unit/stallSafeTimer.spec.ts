@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { useFakeTimers } from 'sinon';
 import { Deadlines } from '../../../lib/master/connection/Deadlines';
-import { stallSafeTimer } from '../../../lib/time/Timer';
+import { stallSafeTimer } from '../../../lib/runtime/Timer';
 
 describe('A timer that lets pending I/O be processed first', () => {
   const start: Readonly<Record<string, () => () => void>> = {

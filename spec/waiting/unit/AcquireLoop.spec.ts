@@ -7,7 +7,7 @@ import { buildAcquireRequest } from '../../../lib/api/acquireRequest';
 import type { LeaseOptions } from '../../../lib/api/options';
 import type { FailedAttempt } from '../../../lib/quorum/QuorumLock';
 import type { Vote } from '../../../lib/quorum/Votes';
-import { sleep } from '../../../lib/time/sleep';
+import { sleep } from '../../../lib/runtime/sleep';
 import { nextTick } from '../../support/fakeTimers';
 import { useLocks } from '../../support/locks';
 import { FakeLease } from './localWaiters';
