@@ -6,7 +6,7 @@
  * only if it cannot work as it is, so that processes of earlier releases keep sharing whatever they could use.
  * `connection/restrictions.ts` finds out which those are.
  */
-import { CHANNEL_PREFIX, CLOCK_KEY, GUARD_KEY, ROUTING_KEY } from '../protocol/constants';
+import { CHANNEL_PREFIX, CLOCK_KEY, GUARD_KEY, ROUTING_KEY } from '../storage/constants';
 import { defineScript, type Script, type ScriptArgument } from './Script';
 
 export interface Replacements {

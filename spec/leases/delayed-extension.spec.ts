@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { Lease, RedisLock } from '../../lib';
-import { LUA } from '../../lib/protocol/scripts.generated';
+import { LUA } from '../../lib/storage/scripts.generated';
 import { addressesOf, existsOnAll, useLocks, useMasters, useProxies } from '../support/locks';
 import { until } from '../support/until';
 

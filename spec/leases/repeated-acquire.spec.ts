@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { encodeAcquire } from '../../lib/protocol/acquire';
-import { LUA } from '../../lib/protocol/scripts.generated';
+import { LUA } from '../../lib/storage/scripts.generated';
 import { addressesOf, LONG, useLocks, useMasters } from '../support/locks';
 
 describe('The delayed first try of an acquire whose lock is held by now', () => {

@@ -6,7 +6,7 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import { majority, membershipExpiryMs } from '../../lib/admission/membership';
-import { GUARD_KEY } from '../../lib/protocol/constants';
+import { GUARD_KEY } from '../../lib/storage/constants';
 import type { MembershipEntry } from '../../lib/protocol/guardRecord';
 import { membershipField } from '../../lib/protocol/guardScripts';
 import {

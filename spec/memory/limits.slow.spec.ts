@@ -10,7 +10,7 @@ import {
   MAX_SKIPPED_WAITERS,
   NO_NOTIFY,
   READER_WAITER,
-} from '../../lib/protocol/constants';
+} from '../../lib/storage/constants';
 import { EXTEND } from '../../lib/protocol/extend';
 import {
   ACQUIRE_MUTEX,

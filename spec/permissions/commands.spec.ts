@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { ConfigException, ConnectionException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../lib';
 import { ASSIGN_RUN_ID } from '../../lib/master/connection/Handshake';
-import { GUARD_KEY } from '../../lib/protocol/constants';
+import { GUARD_KEY } from '../../lib/storage/constants';
 import { addressesOf, collectWarnings, FAILING_OPEN, LONG, thrownBy, useLocks } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
 import { useSlowRecoveries } from '../support/slowRecoveries';

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { GUARD_KEY } from '../../lib/protocol/constants';
+import { GUARD_KEY } from '../../lib/storage/constants';
 import { READER } from '../../lib/protocol/lockKinds';
 import { tokenFactory } from '../../lib/protocol/token';
 import { MERGE_LOCKS } from '../../lib/protocol/mergeLocks';

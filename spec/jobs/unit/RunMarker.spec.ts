@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { oncePer, type RedisLock } from '../../../lib';
-import { RUN_MARKER_SUFFIX } from '../../../lib/protocol/constants';
+import { RUN_MARKER_SUFFIX } from '../../../lib/storage/constants';
 import { GUARD_MS, hasKey, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';
 
 const PERIOD_MS = 3 * GUARD_MS;

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { describeMissingPermissions } from '../../../lib/master/connection/permissions';
 import { fromErrorReply } from '../../../lib/master/errors';
-import { GUARD_KEY } from '../../../lib/protocol/constants';
+import { GUARD_KEY } from '../../../lib/storage/constants';
 import { permissionChecks } from '../../../lib/protocol/permissions';
 
 /** The errors for a denied command and a denied key, as each generation of servers words them. */

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { stub } from 'sinon';
 import type { Master } from '../../../lib/master/Master';
-import { ROUND_LIMIT_MS } from '../../../lib/protocol/constants';
+import { ROUND_LIMIT_MS } from '../../../lib/storage/constants';
 import type { AttemptResult, ExtendResult } from '../../../lib/quorum/QuorumLock';
 import { Rounds } from '../../../lib/quorum/Rounds';
 import { SPLIT_VOTE_TIMEOUT_MS } from '../../../lib/quorum/splitVotes';

@@ -13,7 +13,7 @@ import { LockCopier } from '../../../lib/admission/LockCopier';
 import { Recovery } from '../../../lib/admission/Recovery';
 import { MasterError } from '../../../lib/master/errors';
 import type { Master } from '../../../lib/master/Master';
-import { ROUND_LIMIT_MS } from '../../../lib/protocol/constants';
+import { ROUND_LIMIT_MS } from '../../../lib/storage/constants';
 import {
   encodeClaim,
   encodeGuardState,

@@ -1,9 +1,8 @@
 /**
- * The names and numbers of the protocol, shared by TypeScript and Lua. `README.md` in this folder defines the terms.
+ * The names and numbers of the protocol, shared by TypeScript and Lua. `protocol/README.md` defines the terms.
  *
  * This file owns the names of the library's keys and channels. The fixed field names within a hash are literals in the
- * scripts, and are listed in `guardRecord.ts` and `lua/lib/readerIndex.lua`. This file imports nothing, so every layer
- * may import it.
+ * scripts, and are listed in `protocol/guardRecord.ts` and `lua/lib/readerIndex.lua`.
  *
  * The Lua build inlines these constants into the scripts: run `npm run build:lua` after changing one.
  */

@@ -1,4 +1,4 @@
-// Generated from lib/protocol/lua by `npm run build:lua`. Do not edit.
+// Generated from lib/storage/lua by `npm run build:lua`. Do not edit.
 // Read the .lua files instead: they have the comments and the names of the constants.
 
 export const LUA: Readonly<Record<ScriptName, string>> = {
