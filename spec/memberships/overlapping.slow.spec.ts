@@ -5,7 +5,8 @@
 
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
-import { majority, membershipExpiryMs } from '../../lib/admission/membership';
+import { membershipExpiryMs } from '../../lib/admission/membership';
+import { majority } from '../../lib/config/majority';
 import { GUARD_KEY } from '../../lib/storage/constants';
 import type { MembershipEntry } from '../../lib/protocol/guardRecord';
 import { membershipField } from '../../lib/protocol/guardScripts';

@@ -1,10 +1,6 @@
 import { expect } from 'chai';
-import {
-  findOverlapping,
-  hasJointQuorum,
-  majority,
-  type OverlappingMembership,
-} from '../../../lib/admission/membership';
+import { findOverlapping, hasJointQuorum, type OverlappingMembership } from '../../../lib/admission/membership';
+import { majority } from '../../../lib/config/majority';
 import { buildView, OTHER, OWN, ownMembership } from '../../recovery/unit/guardStates';
 
 /**

@@ -1,11 +1,6 @@
 /** Translates the model's compact records into the library's types, and asks the library for its decisions. */
-import {
-  majority,
-  type Membership,
-  hasJointQuorum,
-  findOverlapping,
-  type MasterView,
-} from '../../../lib/admission/membership';
+import { type Membership, hasJointQuorum, findOverlapping, type MasterView } from '../../../lib/admission/membership';
+import { majority } from '../../../lib/config/majority';
 import {
   afterCopy,
   coversOverlapping,

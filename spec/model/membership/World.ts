@@ -2,7 +2,8 @@
  * The queries that all steps of the membership model share: which process reaches which master, and what a process
  * concludes from the records that it has read.
  */
-import { majority, blockingSetSize, type Membership } from '../../../lib/admission/membership';
+import { blockingSetSize, type Membership } from '../../../lib/admission/membership';
+import { majority } from '../../../lib/config/majority';
 import type { MembershipRule, MembershipScenario } from './MembershipScenario';
 import { Codes, MembershipState } from './MembershipState';
 import { memberIndexOf, View, type MasterRecord } from './View';

@@ -1,5 +1,6 @@
 /** The scenario of one search, the rules that are in force, and the sizes that follow from them. */
-import { blockingSetSize, majority } from '../../../lib/admission/membership';
+import { blockingSetSize } from '../../../lib/admission/membership';
+import { majority } from '../../../lib/config/majority';
 import type { VectorRule, VectorScenario } from './VectorScenario';
 import { NO_BALLOT, type Entry } from './VectorState';
 
