@@ -2,10 +2,11 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { encodeCommand, parseReply, ReplyError } from './resp';
 
-/** The address of a master, and its password if it has one. */
+/** The address of a master, and its login if it has one. */
 export interface Endpoint {
   readonly host: string;
   readonly port: number;
+  readonly username?: string | undefined;
   readonly password?: string | undefined;
 }
 
@@ -29,8 +30,10 @@ export class MasterConnection {
     this.socket.on('data', (chunk: Buffer) => this.read(chunk));
     this.socket.on('error', (error) => this.failCalls(error));
     this.socket.on('close', () => this.failCalls(new Error('the connection was closed')));
+    const { username, password } = endpoint;
+    const user = username === undefined ? [] : [username];
     // A wrong password surfaces as an error in the reply to the next command.
-    if (endpoint.password !== undefined) this.call('AUTH', endpoint.password).catch(() => undefined);
+    if (password !== undefined) this.call('AUTH', ...user, password).catch(() => undefined);
   }
 
   /** Resolves when the connection is open, or rejects with the error of the socket. */
