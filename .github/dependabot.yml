@@ -4,7 +4,8 @@ updates:
     directories: [/, /extras]
     schedule:
       interval: weekly
-    # Users keep the freedom to choose any version in a range that already includes the update.
+    # Users keep the freedom to choose any version in a range that already includes the update. The range of ioredis ends
+    # after the last tested minor version, so the next one gets a pull request of its own, which raises that limit.
     versioning-strategy: increase-if-necessary
     groups:
       development:

@@ -7,6 +7,7 @@
  */
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { minVersion } from 'semver';
 import { demand } from './demand.mjs';
 import { check, inFolder, run } from './steps.mjs';
 import { install, pack, ROOT } from './tarball.mjs';
@@ -64,7 +65,7 @@ async function checkRuntimes(folder) {
     install(project, '--ignore-scripts', tarball, ...runtimes.map(({ dependency }) => dependency)),
   );
   const { dependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-  const ioredis = `ioredis@${dependencies.ioredis.replace('^', '')}`;
+  const ioredis = `ioredis@${minVersion(dependencies.ioredis)}`;
   await check(`the tarball installs alongside ${ioredis}`, () => install(oldestProject, tarball, ioredis));
   for (const directory of [project, oldestProject]) {
     copyFileSync(join(ROOT, 'spec', 'package', 'contract.mjs'), join(directory, 'contract.mjs'));
