@@ -15,7 +15,10 @@ const UNIT_HINT = 'Note that every TTL and timeout is in milliseconds';
 
 const isRunMarker = (keys: readonly string[]): boolean => keys.some((key) => key.endsWith(RUN_MARKER_SUFFIX));
 
-/** A quarantine lasts for `restart_guard`. A lock with a longer TTL can still be held when a master that lost it votes again. */
+/**
+ * A quarantine lasts for `restart_guard`. A lock with a longer TTL can still be held when a master that lost it votes again.
+ * A single master is never quarantined, so there the limit matters only once more servers are added.
+ */
 export function warnIfTtlTooLong(
   { options, masterSet }: WarningSession,
   context: ContextLike,
@@ -27,9 +30,12 @@ export function warnIfTtlTooLong(
   // The TTL of a run marker is the period of its job, so the caller could not follow this advice.
   if (isRunMarker(keys)) return;
   const message =
-    `A TTL of ${ttlMs} ms is longer than options.restart_guard (${restartGuardMs} ms). ` +
-    'If most masters lose their data or the set of masters changes, the lock may be granted again while it is held. ' +
-    'Use a shorter TTL with autoRenew, or raise options.restart_guard in every process';
+    masterSet.masters.length === 1
+      ? `With a TTL of ${ttlMs} ms, a lock stays taken for that long if its holder crashes. Use a shorter TTL with autoRenew. ` +
+        'If you need this TTL, set options.restart_guard to it, which ends this warning and keeps such locks safe if you add servers'
+      : `A TTL of ${ttlMs} ms is longer than options.restart_guard (${restartGuardMs} ms). ` +
+        'If most masters lose their data or the set of masters changes, the lock may be granted again while it is held. ' +
+        'Use a shorter TTL with autoRenew, or raise options.restart_guard in every process';
   masterSet.warnOnce(message, 'long ttl', context, { code: 'ttl-too-long', ttlMs });
 }
 
@@ -44,6 +50,8 @@ export function warnIfTtlTooShort(
   const waitsOnPurpose = options.dropIn !== undefined && masterSet.masters.length === 1;
   const isShortForTimeout = ttlMs < 2 * nodeTimeoutMs && !waitsOnPurpose;
   if (!isShortForTimeout && ttlMs >= SECOND_MS) return;
+  // Tests lose a memory lock on purpose with a short TTL or `maxHold`, and have no server that could be slow.
+  if (masterSet.masters[0]?.endpoint.target.kind === 'memory') return;
 
   // The caller of `oncePer` has chosen a period, and would look in vain for the TTL of its run marker.
   const setting = isRunMarker(keys) ? 'period' : 'TTL';

@@ -7,14 +7,14 @@ describe('Warnings about a TTL', () => {
   const masters = useMasters(3);
   let warnings: string[];
 
-  async function open(options: object): Promise<RedisLock> {
+  async function open(options: object, connections: readonly unknown[] = addressesOf(masters)): Promise<RedisLock> {
     warnings = [];
     const warn = (_context: unknown, message: string): void => void warnings.push(message);
     const silent = (): void => {};
     const logger = { warn, info: silent, error: silent, trace: silent };
     const references = new References();
     references.put(new Descriptor('app', 'logger', 'x', 'y', '1.0'), logger);
-    return locks.open({ connections: addressesOf(masters), options }, references);
+    return locks.open({ connections, options }, references);
   }
 
   it('are logged for a TTL below twice node_timeout, once per instance', async () => {
@@ -56,6 +56,21 @@ describe('Warnings about a TTL', () => {
     for (const key of ['long', 'longer']) await lock.acquireLock('123', key, 60_000);
 
     expect(warnings).to.have.length(2);
-    expect(warnings[1]).to.include('options.restart_guard (40000 ms)');
+    expect(warnings[1]).to.include('options.restart_guard (40000 ms)').and.include('most masters');
+  });
+
+  it('give the user of a single server a reason that applies to it', async () => {
+    const lock = await open({ restart_guard: 40_000, node_timeout: 30_000 }, addressesOf(masters).slice(0, 1));
+    await lock.acquireLock('123', 'long', 60_000);
+
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.include('if its holder crashes').and.not.include('masters');
+  });
+
+  it('are not logged for the short maxHold with which a test loses a memory lock', async () => {
+    const lock = await open({}, ['memory://ttl-warnings']);
+    await lock.mutex('key', { maxHold: 900, timeout: 60_000 }).acquire();
+
+    expect(warnings.filter((warning) => warning.includes('TTL of'))).to.eql([]);
   });
 });
