@@ -17,15 +17,7 @@ const TITLES = {
 
 type Scenario = keyof typeof TITLES;
 
-const HEADINGS = [
-  'Scenario',
-  'Masters',
-  'This library',
-  '`redlock`',
-  '`redis-semaphore`',
-  'Ratio to `redlock`',
-  'Ratio to `redis-semaphore`',
-];
+const HEADINGS = ['Scenario', 'Masters', 'This library', 'Ratio to `redlock`', 'Ratio to `redis-semaphore`'];
 
 /** The figures of one run, with those of this library first. */
 type Run = readonly Figures[];
@@ -42,19 +34,21 @@ export class SummaryTable {
       const results = this.#results.filter((result) => result.scenario === scenario);
       return [...new Set(results.map(({ masters }) => masters))].map((size, index) => {
         const runs = results.filter(({ masters }) => masters === size).map(({ run }) => run);
-        const figures = LIBRARIES.map((library) => figureCell(runs, library));
         const ratios = LIBRARIES.slice(1).map((peer) => ratioCell(runs, peer));
-        return [index === 0 ? title : '', String(size), ...figures, ...ratios];
+        return [index === 0 ? title : '', String(size), figureCell(runs), ...ratios];
       });
     });
     return [HEADINGS, HEADINGS.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
   }
 }
 
-/** The median of the runs. It is empty if the library takes no part in the scenario. */
-function figureCell(runs: readonly Run[], library: Library): string {
-  const values = runs.flatMap((run) => run.filter(({ name }) => name === library).map(({ value }) => value));
-  return values.length === 0 ? '' : median(values).toLocaleString('en-US', { maximumSignificantDigits: 3 });
+/**
+ * This library's median over the runs. The peers' medians are left out, because each median can come from a different
+ * run. A quotient of two of them could contradict the ratios, which are taken within a round.
+ */
+function figureCell(runs: readonly Run[]): string {
+  const values = runs.map((run) => (run[0] as Figures).value);
+  return median(values).toLocaleString('en-US', { maximumSignificantDigits: 3 });
 }
 
 /** The median of the runs, with their range if there are several. It is empty if the peer takes no part in the scenario. */

@@ -105,11 +105,6 @@ function medianRatio(values: readonly number[], base: readonly number[]): number
   return median(values.map((value, round) => value / (base[round] ?? NaN)));
 }
 
-/** The value below which the given fraction of the values lies. */
-export function percentile(values: readonly number[], fraction: number): number {
-  return [...values].sort((a, b) => a - b)[Math.floor(values.length * fraction)] ?? NaN;
-}
-
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
   const middle = Math.floor(sorted.length / 2);

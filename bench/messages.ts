@@ -37,21 +37,12 @@ export type Order =
 /** The reply to each kind of order. */
 export interface Replies {
   readonly open: null;
-  readonly contend: Contended;
+  /** The number of critical sections that the worker completed. */
+  readonly contend: number;
   readonly acquire: { readonly requestedMs: number; readonly heldMs: number };
   /** When the release started. */
   readonly release: number;
   readonly close: null;
-}
-
-/** What one worker achieved during a `contend` order. */
-export interface Contended {
-  /** The number of critical sections that each client completed. */
-  readonly sections: readonly number[];
-  /** The total time spent inside critical sections. It is measured, because timers are not exact. */
-  readonly workMs: number;
-  /** The number of attempts that found the lock busy. */
-  readonly refused: number;
 }
 
 export interface Request {

@@ -1,7 +1,7 @@
 /** A worker process of the benchmark. It carries out the orders defined in messages.ts. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nowMs } from '../chaos/clock';
-import type { Contended, Order, Replies, Request, Response } from './messages';
+import type { Order, Replies, Request, Response } from './messages';
 import { openClient, type Client } from './waiting';
 
 /** The duration of a critical section. */
@@ -40,38 +40,24 @@ async function warmUp(client: Client, index: number): Promise<void> {
   }
 }
 
-async function contend(order: Extract<Order, { kind: 'contend' }>): Promise<Contended> {
-  const refusedBefore = clients.map(({ refused }) => refused);
-  await sleep(Math.max(0, order.fromMs - nowMs()));
-  const done = await Promise.all(
-    clients.map(async (client) => {
-      const callers = Array.from({ length: order.waiters }, () => runSections(client, order.key, order.deadlineMs));
-      const durationsMs = (await Promise.all(callers)).flat();
-      return { sections: durationsMs.length, workMs: sum(durationsMs) };
-    }),
-  );
-  return {
-    sections: done.map(({ sections }) => sections),
-    workMs: sum(done.map(({ workMs }) => workMs)),
-    refused: sum(clients.map(({ refused }, index) => refused - (refusedBefore[index] ?? 0))),
+/** @returns the number of critical sections that finished before the deadline */
+async function contend({ key, waiters, fromMs, deadlineMs }: Extract<Order, { kind: 'contend' }>): Promise<number> {
+  let sections = 0;
+  const runSections = async (client: Client): Promise<void> => {
+    for (;;) {
+      const remainingMs = Math.floor(deadlineMs - nowMs());
+      if (remainingMs <= 0) return;
+      const release = await client.acquire(key, remainingMs);
+      if (release === null) continue;
+      // After the deadline, the remaining waiters release the lock without doing any work.
+      if (nowMs() < deadlineMs) await sleep(WORK_MS);
+      if (nowMs() <= deadlineMs) sections += 1;
+      await release();
+    }
   };
-}
-
-/** @returns the duration of each critical section that finished before the deadline */
-async function runSections(client: Client, key: string, deadlineMs: number): Promise<readonly number[]> {
-  const durationsMs: number[] = [];
-  for (;;) {
-    const remainingMs = Math.floor(deadlineMs - nowMs());
-    if (remainingMs <= 0) return durationsMs;
-    const release = await client.acquire(key, remainingMs);
-    if (release === null) continue;
-    const startedMs = nowMs();
-    // After the deadline, the remaining waiters release the lock without doing any work.
-    if (startedMs < deadlineMs) await sleep(WORK_MS);
-    const endedMs = nowMs();
-    if (endedMs <= deadlineMs) durationsMs.push(endedMs - startedMs);
-    await release();
-  }
+  await sleep(Math.max(0, fromMs - nowMs()));
+  await Promise.all(clients.flatMap((client) => Array.from({ length: waiters }, () => runSections(client))));
+  return sections;
 }
 
 async function acquire(key: string, timeoutMs: number): Promise<Replies['acquire']> {
@@ -93,10 +79,6 @@ async function release(key: string): Promise<number> {
 async function closeClients(): Promise<void> {
   await Promise.all(clients.map((client) => client.close()));
   clients = [];
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }
 
 function respond(response: Response): void {
