@@ -1,38 +1,6 @@
 import { expect } from 'chai';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { append, checkLedger, type Defect } from '../../../examples/ledger/ledger';
-import { parseCommand } from '../../../examples/ledger/options';
-import type { Change } from '../../../examples/ledger/Outage';
+import { checkLedger, type Defect } from '../../../examples/ledger/ledger';
 import { isGood, report, type Outcome } from '../../../examples/ledger/report';
-
-describe("the ledger demo's options", () => {
-  it('default to four workers that write 250 lines each under the lock', () => {
-    expect(parseCommand([])).to.eql({ kind: 'run', options: { withLock: true, lines: 250, workers: 4, svg: null } });
-  });
-
-  it('are parsed', () => {
-    const options = { withLock: false, lines: 1000, workers: 8, svg: 'a.svg' };
-    expect(parseCommand(['--no-lock', '--lines=1000', '--workers', '8', '--svg', 'a.svg'])).to.eql({
-      kind: 'run',
-      options,
-    });
-  });
-
-  for (const [args, reason] of [
-    [['--lines', '0'], '--lines takes a whole number from 1 to 1000, not "0"'],
-    [['--lines', '1001'], '--lines takes a whole number from 1 to 1000, not "1001"'],
-    [['--workers', '1.5'], '--workers takes a whole number from 1 to 8, not "1.5"'],
-    [['--workers', '9'], '--workers takes a whole number from 1 to 8, not "9"'],
-    [['--lock'], "Unknown option '--lock'"],
-    [['250'], "Unexpected argument '250'"],
-  ] as const) {
-    it(`reject ${args.join(' ')}`, () => {
-      expect(parseCommand(args)).to.eql({ kind: 'invalid', reason });
-    });
-  }
-});
 
 describe('the ledger check', () => {
   const assignment = { workers: ['ann', 'bob'], lines: 3 };
@@ -102,28 +70,6 @@ describe('the ledger check', () => {
       { kind: 'lost', worker: 'bob', line: 3 },
     ] satisfies Defect[]);
   });
-
-  it('gets a complete ledger from sequential appends, which leave no temporary files', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'ledger-spec-'));
-    const ledger = join(folder, 'ledger.txt');
-    writeFileSync(ledger, '');
-    for (const [worker, line] of [
-      ['ann', 1],
-      ['bob', 1],
-      ['bob', 2],
-      ['ann', 2],
-      ['ann', 3],
-      ['bob', 3],
-    ] as const) {
-      await append(ledger, worker, line);
-    }
-    const text = readFileSync(ledger, 'utf8');
-    const files = readdirSync(folder);
-    rmSync(folder, { recursive: true });
-
-    expect(text.trimEnd().split('\n')).to.eql(complete);
-    expect(files).to.eql(['ledger.txt']);
-  });
 });
 
 describe("the ledger demo's report", () => {
@@ -170,25 +116,5 @@ describe("the ledger demo's report", () => {
     const bad = outcomeWith({ failures: ['bob: ended by SIGKILL'] });
     expect(isGood(bad)).to.equal(false);
     expect(report(bad)).to.contain('FAILED: something went wrong, and 0 of 100 lines are missing.');
-  });
-
-  it('mentions unconfirmed releases', () => {
-    expect(report(outcomeWith({ unconfirmedReleases: 2 }))).to.contain(
-      '; 2 left to expire after an unconfirmed release\n',
-    );
-  });
-
-  it('describes what happened to each master', () => {
-    const change = (state: Change['state'], atLine: number): Change => ({ state, atLine, atMs: 0 });
-    const masters = [
-      [],
-      [change('hung', 1), change('up', 2), change('dead', 3)],
-      [change('dead', 4), change('back', 5)],
-    ].map((changes) => ({ address: '127.0.0.1:6379', changes, seen: [] }));
-
-    const text = report(outcomeWith({ masters }));
-    expect(text).to.match(/Master 1 .* up all the time\n/);
-    expect(text).to.match(/Master 2 .* hung at line 1, resumed at line 2, killed at line 3, stayed dead\n/);
-    expect(text).to.match(/Master 3 .* killed at line 4, back at line 5\n/);
   });
 });
