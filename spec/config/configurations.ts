@@ -77,7 +77,7 @@ const shared = async (options: Settings, create: (options: Settings) => object):
 
 const dropIn = (clients: readonly object[], settings?: Settings): Arguments => ({ clients, settings });
 
-/** These work on `6b067b14` and on `0103215b`. */
+/** These work on `6b067b14` and on the last release. */
 export const WORKS_ON_BOTH: readonly Row[] = [
   ['the basic options of ioredis', 'auth/2/', (s) => [{ ...s.auth, password, db: 2, family: 4 }]],
   [
@@ -271,10 +271,6 @@ export const WORKS_ON_BOTH: readonly Row[] = [
     'auth/1/',
     (s) => dropIn([s.ioredis({ ...s.auth, password, db: 1 })], { ...s.auth, password, db: 1 }),
   ],
-];
-
-/** These work on `6b067b14`, and `0103215b` refuses them. */
-export const WORKS_ON_OLDER: readonly Row[] = [
   [
     'a label in a Sentinel connection',
     'auth/0/',
@@ -455,7 +451,7 @@ export const WORKS_ON_OLDER: readonly Row[] = [
   ],
 ];
 
-/** These first worked on `0103215b`. */
+/** These work on the last release, and `6b067b14` refuses them. */
 export const WORKS_ON_LAST: readonly Row[] = [
   ['unverified TLS in the second argument', 'tls/0/', (s) => [s.tlsUrl, { tls: { rejectUnauthorized: false } }]],
   [
@@ -497,10 +493,6 @@ export const WORKS_ON_LAST: readonly Row[] = [
     'auth/0/',
     (s) => dropIn([s.ioredis({ ...s.auth, lazyConnect: true })], { password }),
   ],
-];
-
-/** Both releases refuse these, so accepting them cannot move the locks of a running service. */
-export const WORKS_ON_NEITHER: readonly Row[] = [
   [
     'the retry strategy of ioredis',
     'plain/0/',

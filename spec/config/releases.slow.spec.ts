@@ -1,4 +1,4 @@
-/** Takes a lock with each configuration of a table, on the last two releases and on the current code. */
+/** Takes a lock with each configuration of a table, on two releases and on the current code. */
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -13,17 +13,15 @@ import { GENEROUS_TIMEOUTS, LONG } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
 import { removeFolder } from '../support/removeFolder';
 import { SentinelServer } from '../support/SentinelServer';
-import { releasedVersion } from '../upgrades/releasedVersions';
+import { LAST_RELEASE, releasedVersion } from '../upgrades/releasedVersions';
 import {
-  WORKS_ON_BOTH,
   type Arguments,
   CA_FILE,
-  WORKS_ON_NEITHER,
   PASSWORD,
-  WORKS_ON_OLDER,
   type Row,
   type Servers,
   setupOf,
+  WORKS_ON_BOTH,
   WORKS_ON_LAST,
 } from './configurations';
 
@@ -37,12 +35,10 @@ interface Client {
   end?(flush: boolean): unknown;
 }
 
-const RELEASES = ['6b067b14', '0103215b'] as const;
+const RELEASES = ['6b067b14', LAST_RELEASE] as const;
 const GROUPS: readonly (readonly [title: string, rows: readonly Row[], worksOn: readonly string[]])[] = [
   ['that works on both releases', WORKS_ON_BOTH, RELEASES],
-  ['that works only on 6b067b14', WORKS_ON_OLDER, ['6b067b14']],
-  ['that works only on 0103215b', WORKS_ON_LAST, ['0103215b']],
-  ['that works on no release', WORKS_ON_NEITHER, []],
+  ['that works only on the last release', WORKS_ON_LAST, [LAST_RELEASE]],
 ];
 
 /** Adds the timeouts to the options, wherever the configuration has those. */

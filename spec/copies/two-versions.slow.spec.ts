@@ -2,17 +2,31 @@ import { expect } from 'chai';
 import { ConfigException } from 'pip-services4-commons-node';
 import { campaign, oncePer, type RedisLock, singleFlight } from '../../lib';
 import { addressesOf, GENEROUS_TIMEOUTS, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
-import { releasedVersion } from '../upgrades/releasedVersions';
+import { LAST_RELEASE, releasedVersion } from '../upgrades/releasedVersions';
+
+const miss = { get: () => null, compute: () => 42 };
 
 describe('The last release in the same process', () => {
   const locks = useLocks();
+  const open = locks.opener(useMasters(1));
+
+  it('runs its own recipes on a current lock', async () => {
+    const lock = await open();
+    const recipes = releasedVersion(LAST_RELEASE);
+
+    expect(await recipes.oncePer(lock.mutex('job'), LONG, () => 'done')).to.equal('done');
+    expect(await recipes.singleFlight(lock)('price', miss)).to.equal(42);
+  });
+});
+
+describe('A release that shares no state, in the same process,', () => {
+  const locks = useLocks();
   const masters = useMasters(1);
   const open = locks.opener(masters);
-  const miss = { get: () => null, compute: () => 42 };
   let released: RedisLock;
 
   beforeEach(() => {
-    released = new (releasedVersion('0103215b').RedisLock)(addressesOf(masters), GENEROUS_TIMEOUTS);
+    released = new (releasedVersion('6b067b14').RedisLock)(addressesOf(masters), GENEROUS_TIMEOUTS);
   });
   afterEach(() => released.close());
 
@@ -38,14 +52,6 @@ describe('The last release in the same process', () => {
     expect(error).to.have.property('code', 'LOCK_TIMEOUT');
   });
 
-  it('runs its own recipes on a current lock', async () => {
-    const lock = await open();
-    const recipes = releasedVersion('0103215b');
-
-    expect(await recipes.oncePer(lock.mutex('job'), LONG, () => 'done')).to.equal('done');
-    expect(await recipes.singleFlight(lock, { timeout: LONG })('price', miss)).to.equal(42);
-  });
-
   it('is named as the reason why a flight cannot use its lock', async () => {
     const error = await thrownBy(singleFlight(released)('price', miss), ConfigException, 'BAD_OPTION');
 
@@ -69,7 +75,7 @@ describe('A release without recipes in the same process', () => {
     const lock = new (releasedVersion('481c692').RedisLock)('memory://old');
     const calls = [
       () => oncePer(lock.mutex('job'), LONG, () => {}),
-      () => singleFlight(lock, { timeout: LONG })('price', { get: () => null, compute: () => 42 }),
+      () => singleFlight(lock, { timeout: LONG })('price', miss),
     ];
 
     for (const call of calls)
