@@ -1,9 +1,10 @@
 import { expect } from 'chai';
 import { restore, stub } from 'sinon';
-import type { RedisLock } from '../../../lib';
+import { oncePer, singleFlight, type RedisLock } from '../../../lib';
 import { LockCopier } from '../../../lib/admission/LockCopier';
 import { MasterError } from '../../../lib/master/errors';
 import { MAX_RECOVERY_WAIT_MS } from '../../../lib/quorum/QuorumRecovery';
+import { RunOnce } from '../../../lib/recipes/RunOnce';
 import { sleep } from '../../../lib/runtime/sleep';
 import { GUARD_MS, restartEmpty, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';
 
@@ -35,6 +36,16 @@ describe('A call, while its process restores the masters that it needs for a quo
     slowDownCopies(copyMs);
     const lock = await masters.open(options);
     expect(lock.isReady()).to.equal(false);
+    return lock;
+  }
+
+  /** Lets B and C restart under a process that has had a quorum, and returns once it restores both, after their quarantine. */
+  async function restartWhileRunning(options: object = {}, copyMs = COPY_MS): Promise<RedisLock> {
+    const lock = await masters.open(options);
+    slowDownCopies(copyMs);
+    masters.all.slice(1).forEach(restartEmpty);
+    const isRecovering = ({ state }: { readonly state: string }): boolean => state === 'recovering';
+    await masters.advanceUntil(() => lock.getStatus().masters.filter(isRecovering).length === 2, 2 * GUARD_MS);
     return lock;
   }
 
@@ -75,6 +86,84 @@ describe('A call, while its process restores the masters that it needs for a quo
       await masters.run(closing, COPY_MS);
     });
   }
+
+  const singleAttempts: Readonly<Record<string, readonly [object, (lock: RedisLock) => Promise<unknown>]>> = {
+    tryAcquireLock: [{}, (lock) => lock.tryAcquireLock(null, 'key', GUARD_MS)],
+    tryAcquire: [{}, (lock) => lock.semaphore('key', 2).tryAcquire()],
+    'timeout: 0': [{}, (lock) => lock.mutex('key').acquire({ timeout: 0 })],
+    'retries: 0': [{ retries: 0 }, (lock) => lock.mutex('key').acquire()],
+  };
+  for (const [name, [options, call]] of Object.entries(singleAttempts)) {
+    it(`fails at once in a process that has had a quorum, with ${name}`, async () => {
+      expect(await outcomeOf(call(await restartWhileRunning(options)), ROUND_MS)).to.equal('NO_QUORUM');
+    });
+
+    it(`waits for them in a process that has just started, with ${name}`, async () => {
+      expect(await outcomeOf(call(await openAfterIdleRestarts(options)), COPY_MS + SETTLING_MS)).to.equal(true);
+    });
+  }
+
+  it('fails at once with timeout: 0 behind a call that waits, in a process that has had a quorum', async () => {
+    const mutex = (await restartWhileRunning()).mutex('key');
+    const patient = mutex.acquire();
+    await masters.advance(ROUND_MS);
+
+    expect(await outcomeOf(mutex.acquire({ timeout: 0 }), ROUND_MS)).to.equal('NO_QUORUM');
+    expect(await outcomeOf(patient, COPY_MS + SETTLING_MS)).to.equal(true);
+  });
+
+  const fill = (lock: RedisLock, timeout: number | null = null): Promise<unknown> =>
+    singleFlight(lock)('key', { get: () => null, compute: () => 'value', timeout });
+  const patientCalls: Readonly<Record<string, (lock: RedisLock) => Promise<unknown>>> = {
+    'the default wait': (lock) => lock.mutex('key').acquire(),
+    'a job with a long period': (lock) => oncePer(lock.mutex('key'), 100 * COPY_MS, () => true),
+    'singleFlight without a timeout': fill,
+  };
+  for (const [name, call] of Object.entries(patientCalls)) {
+    it(`waits for them in a process that has had a quorum, with ${name}`, async () => {
+      expect(await outcomeOf(call(await restartWhileRunning()), COPY_MS + SETTLING_MS)).to.equal(true);
+    });
+  }
+
+  it('waits for them if only its last retry finds the copy in progress', async () => {
+    const lock = await masters.open({ quorum: 3, retries: 1, retry_timeout: 2_000 });
+    slowDownCopies(COPY_MS);
+    masters.all[2].crash();
+    const call = lock.mutex('key').acquire();
+    await masters.advance(ROUND_MS);
+    masters.all[2].start('lost');
+
+    expect(await outcomeOf(call, 2 * COPY_MS)).to.equal(true);
+  });
+
+  for (const [state, prepare] of Object.entries({ running: restartWhileRunning, new: openAfterIdleRestarts })) {
+    it(`ends with the period of a job, so that the next call runs the job, in a ${state} process`, async () => {
+      const lock = await prepare();
+      const periodMs = 0.6 * COPY_MS;
+      const tick = (): Promise<unknown> => oncePer(lock.mutex('key'), periodMs, () => 'ran');
+      const secondTick = sleep(periodMs).then(tick);
+
+      expect(await outcomeOf(tick(), periodMs)).to.equal('NO_QUORUM');
+      expect(await masters.run(secondTick, COPY_MS)).to.equal('ran');
+    });
+
+    it(`ends with the timeout of singleFlight, in a ${state} process`, async () => {
+      expect(await outcomeOf(fill(await prepare(), 500), 500 + ROUND_MS)).to.equal('NO_QUORUM');
+    });
+  }
+
+  it('spends outage_timeout only once, with singleFlight', async () => {
+    const lock = await openAfterIdleRestarts({ outage_timeout: 1_000 });
+
+    expect(await outcomeOf(fill(lock), 1_000 + ROUND_MS)).to.equal('NO_QUORUM');
+  });
+
+  it('outstays the period of redlock run --once-per, so that the copy is finished for the next run', async () => {
+    const lock = await openAfterIdleRestarts();
+    const { job } = new RunOnce(lock.mutex('key'), COPY_MS / 5, false, { timeoutMs: 0 });
+
+    expect(await outcomeOf(job.acquire({ timeout: 0 }), COPY_MS + SETTLING_MS)).to.equal(true);
+  });
 
   it('waits for them behind other calls of the process', async () => {
     const lock = await openAfterIdleRestarts();
@@ -143,7 +232,7 @@ describe('A call, while its process restores the masters that it needs for a quo
     await masters.advance(2 * ROUND_MS);
     const startedMs = performance.now();
 
-    expect(await outcomeOf(lock.tryAcquireLock(null, 'key', GUARD_MS), 1_000)).to.equal('NO_QUORUM');
+    expect(await outcomeOf(fill(lock), 1_000)).to.equal('NO_QUORUM');
     expect(performance.now() - startedMs).to.be.above(500);
   });
 
@@ -156,7 +245,7 @@ describe('A call, while its process restores the masters that it needs for a quo
     restartEmpty(masters.all[2]);
     await masters.advanceUntil(() => lock.getStatus().masters[2]?.state === 'recovering');
 
-    expect(await outcomeOf(lock.tryAcquireLock(null, 'key', GUARD_MS), 1_000 + ROUND_MS)).to.equal('NO_QUORUM');
+    expect(await outcomeOf(fill(lock), 1_000 + ROUND_MS)).to.equal('NO_QUORUM');
   });
 
   it('does not wait for a master that the quorum can do without', async () => {
@@ -179,6 +268,6 @@ describe('A call, while its process restores the masters that it needs for a quo
     masters.all.slice(1).forEach(restartEmpty);
     await masters.advance(SETTLING_MS);
 
-    expect(await outcomeOf(lock.tryAcquireLock(null, 'key', GUARD_MS), ROUND_MS)).to.equal('NO_QUORUM');
+    expect(await outcomeOf(fill(lock), ROUND_MS)).to.equal('NO_QUORUM');
   });
 });
