@@ -53,6 +53,12 @@ export async function settlesWithin(
   return reason === 'ready';
 }
 
+/** Returns the result of the promise, unless the signal fires first. */
+export async function untilAborted<T>(promise: Promise<T>, signal: AbortSignal | null): Promise<T> {
+  await settlesWithin(promise, Infinity, signal);
+  return await promise;
+}
+
 /**
  * Like {@link settlesWithin}, but returns the result of the operation, and throws if there is none in time. The
  * operation itself is not cancelled.
