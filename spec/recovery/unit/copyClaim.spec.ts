@@ -16,6 +16,14 @@ function claimantsOn({ keyspace }: SimulatedServer): readonly string[] {
   return fields.flatMap(([name, text]) => (name.startsWith('claim') ? (decodeClaim(text)?.processId ?? []) : []));
 }
 
+/** Stands in for the script that merges locks, and stores only the claim. */
+function storeClaimOn(target: RecordKeeper): RunScript {
+  return async (_script, _keys, [, , claim]) => {
+    target.claim = String(claim);
+    return ['merged'];
+  };
+}
+
 describe('The copy claim', () => {
   const masters = useVirtualMasters();
 
@@ -47,12 +55,20 @@ describe('The copy claim', () => {
     const reading = await store.refresh(target.connect());
     expect(copier.triedByOthersForMs(reading)).to.equal(CLOCK_MS / 2);
 
-    const storeClaim: RunScript = async (_script, _keys, [, , claim]) => {
-      target.claim = String(claim);
-      return ['merged'];
-    };
-    await copier.copy({ ...reading, runScript: storeClaim }, store.copyScope, []);
+    await copier.copy({ ...reading, runScript: storeClaimOn(target) }, store.copyScope, []);
 
     expect(copier.triedByOthersForMs(await store.refresh(target.connect()))).to.equal(0);
   });
+
+  for (const isTrial of [false, true]) {
+    it(`counts as an attempt only for a real copy, and this is ${isTrial ? 'a trial' : 'one'}`, async () => {
+      const target = new RecordKeeper('A');
+      const store = new GuardStore(ownMembership('AB'), [target] as unknown as Master[], false);
+      target.stateText = encodeGuardState(buildGuardState());
+      const reading = await store.refresh(target.connect());
+      await new LockCopier().copy({ ...reading, runScript: storeClaimOn(target) }, { ...store.copyScope, isTrial }, []);
+
+      expect(decodeClaim(target.claim)?.firstTriedAtMs === undefined).to.equal(isTrial);
+    });
+  }
 });

@@ -60,6 +60,7 @@ describe('planRecovery', () => {
     sources: ['B', 'C'],
     isCopyOverdue: false,
     isSourceStarting: false,
+    mayBeLimitedToPrefix: false,
   };
   const TOO_EARLY = { remaining: { copyDelayMs: 1, quarantineMs: 50_000 } };
   const QUARANTINE_OVER = { remaining: { copyDelayMs: -50_000, quarantineMs: 0 } };
@@ -67,6 +68,16 @@ describe('planRecovery', () => {
 
   const CASES: readonly (readonly [title: string, facts: Partial<Facts>, kind: RecoveryPlan<string>['kind']])[] = [
     ['copies our own locks at once', TOO_EARLY, 'copy'],
+    [
+      'makes a trial copy if that may shorten the quarantine',
+      { sources: null, mayBeLimitedToPrefix: true },
+      'trial-copy',
+    ],
+    [
+      'makes no trial copy once the quarantine is over',
+      { ...QUARANTINE_OVER, sources: null, mayBeLimitedToPrefix: true },
+      'end-quarantine',
+    ],
     [
       'waits before it copies the locks of another membership',
       { ...TOO_EARLY, reason: 'await-other-copy' },

@@ -9,7 +9,7 @@ import { ballotFor } from '../../../lib/admission/crashVector';
 import type { GuardReading } from '../../../lib/admission/guardReading';
 import { GuardStore } from '../../../lib/admission/GuardStore';
 import { hostTimestamp } from '../../../lib/admission/hostClock';
-import { LockCopier } from '../../../lib/admission/LockCopier';
+import { type CopyScope, LockCopier } from '../../../lib/admission/LockCopier';
 import { Recovery } from '../../../lib/admission/Recovery';
 import { MasterError } from '../../../lib/master/errors';
 import type { Master } from '../../../lib/master/Master';
@@ -31,6 +31,8 @@ const MEMBERSHIP = { ...ownMembership('ABC'), prefixScopedId: PREFIX };
 const firstBallotOf = (id: string): string => ballotFor(undefined, id, CLOCK_MS);
 const laterBallotOf = (id: string): string => ballotFor(firstBallotOf(id), 'replacement', CLOCK_MS);
 
+const KEY_DENIAL = new MasterError('B', 'no-permission', 'NOPERM No permissions to access a key');
+
 describe('A recovery', () => {
   const sandbox = createSandbox();
   let clock: SinonFakeTimers;
@@ -38,11 +40,14 @@ describe('A recovery', () => {
   let a: RecordKeeper, b: RecordKeeper, c: RecordKeeper;
   let store: GuardStore;
   let recovery: Recovery;
+  let warnings: string[];
 
   function startProcess(driftFactor = 0.01, isOnlyLooking = false): void {
     const masters = [a, b, c] as unknown as Master[];
     store = new GuardStore(MEMBERSHIP, masters, false);
-    recovery = new Recovery(masters, store, driftFactor, 0, { isOnlyLooking, warnOnce: () => {} });
+    warnings = [];
+    const warnOnce = (message: string): void => void warnings.push(message);
+    recovery = new Recovery(masters, store, driftFactor, 0, { isOnlyLooking, warnOnce });
   }
 
   beforeEach(() => {
@@ -86,6 +91,8 @@ describe('A recovery', () => {
     await stepping;
     return Object.entries(a.guardState?.entries ?? {}).flatMap(([id, { status }]) => (status === 'admitted' ? id : []));
   }
+
+  const copiedScopes = (): readonly CopyScope[] => copy.args.map(([, scope]) => scope as CopyScope);
 
   /** Lets the quarantine pass that a previous step has started. */
   async function waitOutQuarantine(): Promise<void> {
@@ -192,7 +199,49 @@ describe('A recovery', () => {
         change();
 
         expect(await step()).to.eql([]);
-        expect(copy.called).to.equal(false);
+        expect(copiedScopes().filter(({ isTrial }) => isTrial !== true)).to.eql([]);
+      });
+    }
+
+    it('takes sources for our key prefix once a trial copy has been denied a key', async () => {
+      admit(c, [PREFIX]);
+      copy.onFirstCall().rejects(KEY_DENIAL);
+
+      expect([await step(), await step()]).to.eql([[], [PREFIX]]);
+    });
+
+    it('repeats a trial copy until it has read all keys, and then waits out the quarantine', async () => {
+      admit(c, [PREFIX]);
+      copy.onFirstCall().resolves(false);
+      copy.onSecondCall().rejects(new MasterError(b.address, 'timeout', 'no reply'));
+      for (let count = 0; count < 5; count += 1) expect(await step()).to.eql([]);
+      expect(copiedScopes().map(({ isTrial }) => isTrial)).to.eql([true, true, true]);
+
+      await waitOutQuarantine();
+      expect(await step()).to.eql([OWN]);
+    });
+
+    it('makes no trial copy if our key prefix would have too few sources too', async () => {
+      admit(b, [PREFIX]);
+      setState(c);
+
+      expect(await step()).to.eql([]);
+      expect(copy.called).to.equal(false);
+    });
+
+    for (const [title, entryId] of [
+      ['copy', OWN],
+      ['trial copy', PREFIX],
+    ] as const) {
+      it(`is still in progress after a denial has limited its ${title} to our key prefix`, async () => {
+        admit(c, [entryId]);
+        a.state.kind = 'recovering';
+        copy.rejects(KEY_DENIAL);
+        await step();
+        expect(recovery.isRestoring(a as unknown as Master)).to.equal(true);
+
+        await step();
+        expect(recovery.isRestoring(a as unknown as Master)).to.equal(false);
       });
     }
 
@@ -303,11 +352,24 @@ describe('A recovery', () => {
     });
 
     it('copies the run markers of our key prefix if the ACL denies the other keys', async () => {
-      copy.onFirstCall().rejects(new MasterError(b.address, 'no-permission', 'NOPERM No permissions to access a key'));
+      copy.onFirstCall().rejects(KEY_DENIAL);
 
       expect([await step(), await step()]).to.eql([[], [PREFIX]]);
-      expect(copy.args.map(([, { entryId }]) => entryId as string)).to.eql([OWN, PREFIX]);
+      expect(copiedScopes().map(({ entryId }) => entryId)).to.eql([OWN, PREFIX]);
     });
+
+    for (const [cause, error, namesRemedy] of [
+      ['a key', KEY_DENIAL, true],
+      ['a command', new MasterError('B', 'no-permission', 'SCAN is denied'), false],
+    ] as const) {
+      it(`warns of an incomplete copy, and advises a key_prefix only for a key, if the ACL denies ${cause}`, async () => {
+        store.limitCopiesToPrefix();
+        copy.rejects(error);
+        await step();
+
+        expect(warnings.map((warning) => warning.includes('options.key_prefix'))).to.eql([namesRemedy]);
+      });
+    }
 
     it('waits for a source that is still in its own admission, and then copies all locks', async () => {
       admit(c);
