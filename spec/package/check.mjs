@@ -9,7 +9,14 @@ import { application, BUNDLER_PACKAGES, makeBundles, readmeExample } from './bun
 import { checkCompile, MODULE_SETTINGS } from './compile.mjs';
 import { checkCompilers, COMPILERS, COMPILER_PACKAGES } from './compilers.mjs';
 import { COMMONJS, ESM } from './consumer.mjs';
-import { checkBuilt, checkDeclarations, checkExampleImports, checkExports, checkFileList } from './contents.mjs';
+import {
+  checkBuilt,
+  checkDeclarations,
+  checkExampleImports,
+  checkExports,
+  checkFileList,
+  checkRedlockNames,
+} from './contents.mjs';
 import { demand } from './demand.mjs';
 import { checkCommand, checkLoading } from './loading.mjs';
 import { checkLinks } from './links.mjs';
@@ -77,6 +84,7 @@ async function checkPackage(folder) {
   await check('every relative link in its Markdown files leads to a packed file', () => checkLinks(installed, files));
   await check('the examples import only packages and each other', () => checkExampleImports(installed, files));
   await check('no declaration imports redlock, ioredis or OpenTelemetry', () => checkDeclarations(installed));
+  await check('the entry point /redlock exports the names of redlock 5', () => checkRedlockNames(installed));
   await check('no peer dependency is needed', () => checkPeers(manifest, project));
   await check('it loads with require', () => checkRun(project, 'consumer.cjs', COMMONJS));
   await check('it loads with import, by name', () => checkRun(project, 'consumer.mjs', ESM));

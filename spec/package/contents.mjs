@@ -2,15 +2,15 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { SourceMap } from 'node:module';
 import { join, posix, relative, sep } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
 import { demand } from './demand.mjs';
+import { ROOT } from './tarball.mjs';
 
 const DOCUMENTS = ['CHANGELOG.md', 'CONTRIBUTING.md', 'LICENSE', 'README.md', 'SECURITY.md', 'package.json'];
 /** The files that users copy. They include TypeScript sources, and tests for users' own code. */
 const EXAMPLE = /^(examples\/|docker\/docker-compose\.dev\.yml$)/;
 /** The README links to the manual with relative paths, so the package includes all of it. */
-const MANUAL = fileURLToPath(new URL('../../docs', import.meta.url));
+const MANUAL = join(ROOT, 'docs');
 const TEST_FILE = /(^|\/)(spec|tests?|__tests__)\/|[.-](spec|test)\./;
 /** Rollup appends `$1` to a top-level name that two modules use. A constant that holds no function is never seen. */
 const RENAMED =
@@ -105,4 +105,23 @@ export function checkDeclarations(installed) {
     );
   }
   demand(reached.size > 3, 'the entry points declare nothing');
+}
+
+/** Includes the names of types, which loading the module would not show. */
+function exportedNames(file) {
+  const program = ts.createProgram([file], { noLib: true, types: [] });
+  const checker = program.getTypeChecker();
+  return checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file))).map(({ name }) => name);
+}
+
+/** The name `Redlock` is the only addition. Users of the fork `@sesamecare-oss/redlock` import the class by it. */
+export function checkRedlockNames(installed) {
+  const original = exportedNames(join(ROOT, 'node_modules', 'redlock', 'dist', 'index.d.ts'));
+  for (const file of ['redlock.d.ts', 'redlock.d.mts']) {
+    const names = exportedNames(join(installed, 'dist', file));
+    const missing = original.filter((name) => !names.includes(name));
+    demand(missing.length === 0, `dist/${file} does not export ${missing.join(', ')}`);
+    const added = names.filter((name) => !original.includes(name) && name !== 'Redlock');
+    demand(added.length === 0, `dist/${file} exports ${added.join(', ')}, which redlock does not`);
+  }
 }
