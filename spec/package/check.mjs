@@ -16,10 +16,11 @@ import {
   checkExports,
   checkFileList,
   checkRedlockNames,
+  checkSize,
 } from './contents.mjs';
 import { demand } from './demand.mjs';
 import { checkCommand, checkLoading } from './loading.mjs';
-import { checkLinks } from './links.mjs';
+import { checkLinks, readLinks } from './links.mjs';
 import { check, inFolder, run } from './steps.mjs';
 import { install, pack, ROOT } from './tarball.mjs';
 import { TELEMETRY_PACKAGES, tracedService } from './telemetry.mjs';
@@ -74,14 +75,21 @@ async function checkPackage(folder) {
   const typeRoot = join(ROOT, 'node_modules', '@types');
   const tarball = await check('npm pack builds a tarball', () => pack(folder));
   const files = listTarball(tarball);
-  await check('the tarball contains dist/ and the documentation, but no sources or tests', () => checkFileList(files));
   await check('the tarball installs into an empty project', () => install(project, tarball));
   const { name } = readJson(join(ROOT, 'package.json'));
   const installed = join(project, 'node_modules', name);
   const manifest = readJson(join(installed, 'package.json'));
+  const links = readLinks(installed, files);
+  await check('the tarball contains dist/, the documentation and the sources that it links to, but no tests', () =>
+    checkFileList(
+      files,
+      links.map(({ path }) => path),
+    ),
+  );
+  await check('it is small', () => checkSize(installed, files));
   await check('dist/ keeps the names of the sources, and maps to them', () => checkBuilt(installed, files));
   await check('exports puts types first and points to files that exist', () => checkExports(manifest, files));
-  await check('every relative link in its Markdown files leads to a packed file', () => checkLinks(installed, files));
+  await check('every relative link in its Markdown files leads to a packed file', () => checkLinks(links, files));
   await check('the examples import only packages and each other', () => checkExampleImports(installed, files));
   await check('no declaration imports redlock, ioredis or OpenTelemetry', () => checkDeclarations(installed));
   await check('the entry point /redlock exports the names of redlock 5', () => checkRedlockNames(installed));

@@ -1,5 +1,5 @@
 /** Checks the files in the tarball, and its package.json. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { SourceMap } from 'node:module';
 import { join, posix, relative, sep } from 'node:path';
 import ts from 'typescript';
@@ -17,6 +17,8 @@ const RENAMED =
   /^(?:declare |abstract |async )*(?:function\*?|class|interface|type|enum|(?:const|let)(?= \S+ = (?:async |\(.*=>|function|class))) (\w+\$\w+)/gm;
 /** Installing the package, and packing it into a serverless function, take longer with every file. */
 const MAX_FILES = 99;
+/** For an application with one Redis server, the size is the main argument against this package. npm counts 1 MB as 10^6 bytes. */
+const MAX_UNPACKED_BYTES = 2_500_000;
 const NEVER_DECLARED = ['redlock', 'ioredis', '@opentelemetry'];
 
 function filesBelow(folder) {
@@ -25,9 +27,11 @@ function filesBelow(folder) {
     .map((entry) => relative(folder, join(entry.parentPath, entry.name)).replaceAll(sep, '/'));
 }
 
-export function checkFileList(allFiles) {
+/** @param linked the paths that the manual links to, which include a few sources, for their doc comments */
+export function checkFileList(allFiles, linked) {
   demand(allFiles.length <= MAX_FILES, `the tarball contains ${allFiles.length} files, more than ${MAX_FILES}`);
-  const files = allFiles.filter((file) => !EXAMPLE.test(file) && file !== 'bench/README.md');
+  const isLinkedSource = (file) => file.startsWith('lib/') && linked.includes(file);
+  const files = allFiles.filter((file) => !EXAMPLE.test(file) && file !== 'bench/README.md' && !isLinkedSource(file));
   const documents = [...DOCUMENTS, ...filesBelow(MANUAL).map((file) => `docs/${file}`)];
   const missing = documents.filter((file) => !files.includes(file));
   demand(missing.length === 0, `the tarball lacks ${missing.join(', ')}`);
@@ -37,6 +41,11 @@ export function checkFileList(allFiles) {
   demand(tests.length === 0, `the tarball contains test files: ${tests.join(', ')}`);
   const sources = files.filter((file) => /\.[cm]?tsx?$/.test(file) && !/\.d\.[cm]?ts$/.test(file));
   demand(sources.length === 0, `the tarball contains sources: ${sources.join(', ')}`);
+}
+
+export function checkSize(installed, files) {
+  const bytes = files.reduce((sum, file) => sum + statSync(join(installed, file)).size, 0);
+  demand(bytes <= MAX_UNPACKED_BYTES, `the package has ${bytes} bytes unpacked, more than ${MAX_UNPACKED_BYTES}`);
 }
 
 /** An example that imports `lib/` or a test helper works in the repository, but not for a user who copies it. */
@@ -63,7 +72,7 @@ export function checkBuilt(installed, files) {
   const line = code.findIndex((text) => text.startsWith('class RedisLock '));
   const payload = JSON.parse(read('dist/chunks/library.js.map'));
   const { originalSource, originalLine } = new SourceMap(payload).findEntry(line, 0);
-  const original = payload.sourcesContent[payload.sources.indexOf(originalSource)]?.split('\n')[originalLine];
+  const original = readFileSync(join(ROOT, 'dist', 'chunks', originalSource), 'utf8').split('\n')[originalLine];
   demand(original?.startsWith('export class RedisLock ') === true, `the source map leads to '${original}'`);
 }
 
