@@ -8,46 +8,12 @@
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { minVersion } from 'semver';
-import { demand } from './demand.mjs';
+import { NEWEST_NODE, runtimeOf } from './runtimeBuilds.mjs';
 import { check, inFolder, run } from './steps.mjs';
 import { install, pack, ROOT } from './tarball.mjs';
 
 const OLDEST = 'node@20.19';
-const RUNTIMES = [OLDEST, 'node@26', 'bun@1', 'deno@2'];
-
-const { arch, platform } = process;
-
-/**
- * The npm packages that contain the binaries for this platform. The packages `node`, `bun` and `deno` are no use here:
- * they fetch their binaries in install scripts, which may be disabled.
- */
-const BUILDS = {
-  node: {
-    source: `${platform === 'darwin' && arch === 'arm64' ? 'node-bin' : 'node'}-${platform}-${arch}`,
-    binary: ['bin', 'node'],
-    options: [],
-  },
-  bun: {
-    source: `@oven/bun-${platform}-${arch === 'arm64' ? 'aarch64' : arch}`,
-    binary: ['bin', 'bun'],
-    options: [],
-  },
-  deno: {
-    source: `@deno/${platform}-${arch}${platform === 'linux' ? '-glibc' : ''}`,
-    binary: ['deno'],
-    // These options allow only modules that npm has installed.
-    options: ['run', '-A', '--no-remote', '--no-lock', '--node-modules-dir=manual'],
-  },
-};
-
-function runtimeOf(requested) {
-  const [, name, version] = /^(\w+)@(\d+(?:\.\d+)*)$/.exec(requested) ?? [];
-  demand(Object.hasOwn(BUILDS, name), `'${requested}' is not node, bun or deno with a version, such as node@24`);
-  const { source, binary, options } = BUILDS[name];
-  // Each version has its own alias, so that one project can contain several versions of Node.
-  const alias = `${name}-${version}`;
-  return { requested, dependency: `${alias}@npm:${source}@${version}`, binary: [alias, ...binary], options };
-}
+const RUNTIMES = [OLDEST, NEWEST_NODE, 'bun@1', 'deno@2'];
 
 /** @param runtimes the project in which the runtimes are installed */
 function runContract(project, runtimes, { requested, binary, options }) {
