@@ -38,11 +38,10 @@ describe('A client certificate that is replaced on disk', () => {
     removeFolder(folder);
   });
 
-  async function expectNoFailureAfterReconnecting(): Promise<void> {
+  async function expectLockAfterReconnecting(): Promise<void> {
     await server.command('CLIENT', 'KILL', 'TYPE', 'normal');
 
     expect(await lock.mutex('key').withLock(() => 'granted', { timeout: 0 })).to.equal('granted');
-    expect(warnings).to.eql([]);
   }
 
   it('is used by the very next connection', async () => {
@@ -50,12 +49,29 @@ describe('A client certificate that is replaced on disk', () => {
     // From now on the server rejects the previous certificate, as it would if that had expired.
     await server.command('CONFIG', 'SET', 'tls-ca-cert-file', pathOf('renewed.crt'));
 
-    await expectNoFailureAfterReconnecting();
+    await expectLockAfterReconnecting();
+    expect(warnings).to.eql([]);
   });
 
-  it('stays in use while the new files are incomplete', async () => {
+  it('stays in use while the new files are incomplete, with one warning', async () => {
     writeFileSync(join(folder, 'client.key'), '');
 
-    await expectNoFailureAfterReconnecting();
+    await expectLockAfterReconnecting();
+    await expectLockAfterReconnecting();
+    expect(warnings).to.have.lengthOf(1);
+    expect(warnings[0]).to.include('tls.key');
+  });
+
+  it('causes another warning if a later renewal is unusable too', async () => {
+    writeFileSync(join(folder, 'client.key'), '');
+    await expectLockAfterReconnecting();
+    install('renewed');
+    await server.command('CONFIG', 'SET', 'tls-ca-cert-file', pathOf('renewed.crt'));
+    await expectLockAfterReconnecting();
+
+    copyFileSync(pathOf('client.crt'), join(folder, 'client.crt'));
+    await expectLockAfterReconnecting();
+    expect(warnings).to.have.lengthOf(2);
+    expect(warnings[1]).to.include('do not match');
   });
 });

@@ -52,6 +52,10 @@ signed client 'subjectAltName=DNS:client.test'
 key renewed
 certify renewed renewed 'basicConstraints=critical,CA:TRUE' -selfsign -keyfile renewed.key -out renewed.crt
 
+# A self-signed certificate with a host name that resolves, and no IP address.
+key localhost
+certify localhost localhost 'subjectAltName=DNS:localhost' -selfsign -keyfile localhost.key -out localhost.crt
+
 # A key that is too short for TLS.
 openssl genrsa -out weak.key 512
 certify weak weak 'subjectAltName=DNS:client.test' -cert authority.crt -keyfile "$work/authority.key" -out weak.crt

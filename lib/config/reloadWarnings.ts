@@ -1,0 +1,50 @@
+/**
+ * Reports credentials and certificates that cannot be reloaded. A connection then goes on with the previous ones, so
+ * without a warning, nobody would notice until those expire, and the server's error would not name the cause.
+ */
+import type { TlsSettings } from './MasterEndpoint';
+
+export type Warn = (message: string) => void;
+
+/**
+ * Wraps a reload, which still rejects if it fails. It warns of the first failure, and of another only after a success,
+ * because every attempt to reconnect may reload.
+ *
+ * @param subject what is reloaded, in the plural
+ */
+export function warnIfReloadFails<T>(reload: () => Promise<T>, subject: string, warn: Warn): () => Promise<T> {
+  let isFailing = false;
+  return async () => {
+    try {
+      const reloaded = await reload();
+      isFailing = false;
+      return reloaded;
+    } catch (error) {
+      if (!isFailing)
+        warn(`The ${subject} could not be reloaded, so the previous ones stay in use: ${reasonOf(error)}`);
+      isFailing = true;
+      throw error;
+    }
+  };
+}
+
+/** Returns settings whose `reload` warns if it fails, as does that of all the settings that it returns. */
+export function warnIfTlsReloadFails(tls: TlsSettings, warn: Warn): TlsSettings {
+  if (tls.reload === undefined) return tls;
+  let latest = tls;
+  const reloadLatest = async (): Promise<TlsSettings> => {
+    latest = (await latest.reload?.()) ?? latest;
+    return Object.freeze({ ...latest, reload });
+  };
+  const reload = warnIfReloadFails(reloadLatest, 'TLS certificates', warn);
+  return Object.freeze({ ...tls, reload });
+}
+
+/** The application's own function may have thrown anything. */
+function reasonOf(error: unknown): string {
+  if (typeof error === 'string') return error;
+  const { name, message } = (error ?? {}) as Partial<Error>;
+  // JSON.parse quotes its input, which in a password function is probably the secret.
+  if (name === 'SyntaxError') return 'their source has thrown a SyntaxError';
+  return typeof message === 'string' ? message : 'their source has failed';
+}
