@@ -6,6 +6,7 @@ import type { Servers } from '../server/Servers';
 import { CallChecker } from './CallChecker';
 import { Conditions } from './Conditions';
 import { ExclusiveWorkChecker } from './ExclusiveWorkChecker';
+import { FailoverExemption } from './exemptions';
 import { ForeignDataChecker } from './ForeignDataChecker';
 import { LeaseChecker } from './LeaseChecker';
 import { PeriodChecker } from './PeriodChecker';
@@ -31,6 +32,7 @@ export class Checker implements ClientObserver {
   readonly progress: ProgressChecker;
   readonly #leases: LeaseChecker;
   readonly #calls: CallChecker;
+  readonly #failovers = new FailoverExemption();
   #queues: QueueChecker | null = null;
 
   constructor(
@@ -43,7 +45,7 @@ export class Checker implements ClientObserver {
     const conditions = (this.conditions = new Conditions(isStrict));
     const violations = (this.violations = new Violations(environment));
     const renewals = new RenewalChecker(environment, network, conditions, violations);
-    this.#leases = new LeaseChecker(environment, conditions, violations, renewals);
+    this.#leases = new LeaseChecker(environment, conditions, violations, renewals, this.#failovers);
     this.#calls = new CallChecker(environment, clients, conditions, violations);
     this.exclusiveWork = new ExclusiveWorkChecker(environment, conditions, violations);
     this.periods = new PeriodChecker(environment, conditions, violations);
@@ -63,7 +65,9 @@ export class Checker implements ClientObserver {
     this.#leases.afterEvent();
     this.#calls.afterEvent();
     this.skips.afterEvent();
-    if (!isInProcess) this.progress.afterEvent();
+    if (isInProcess) return;
+    this.progress.afterEvent();
+    for (const { masters } of this.clients) this.#failovers.observe(masters);
   }
 
   onUnhandledError(error: unknown): void {

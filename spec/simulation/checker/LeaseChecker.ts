@@ -4,7 +4,7 @@ import type { Environment } from '../environment/Environment';
 import { tokensAt } from '../server/MasterSet';
 import type { Voter } from '../server/Voter';
 import type { Conditions } from './Conditions';
-import { mayKeepReleasedLock } from './exemptions';
+import type { FailoverExemption } from './exemptions';
 import { RetainedKeys } from './RetainedKeys';
 import type { RenewalChecker } from './RenewalChecker';
 import type { Violations } from './Violations';
@@ -28,6 +28,7 @@ export class LeaseChecker {
     private readonly conditions: Conditions,
     private readonly violations: Violations,
     private readonly renewals: RenewalChecker,
+    private readonly failovers: FailoverExemption,
   ) {
     this.#retainedKeys = new RetainedKeys(environment);
   }
@@ -207,7 +208,8 @@ export class LeaseChecker {
       // a name has been pointed back at a superseded server, the release went to its replacement, which has the vote.
       const isLeft = (voter: Voter): boolean =>
         tokensAt(voter, key).includes(token) && !voter.server.restoredTokens.has(token) && !masters.isSuperseded(voter);
-      const isExcused = (voter: Voter): boolean => hasJustTakenOver(voter) || mayKeepReleasedLock(masters, voter);
+      const isExcused = (voter: Voter): boolean =>
+        hasJustTakenOver(voter) || this.failovers.mayKeepReleasedLock(masters, voter);
       const remaining = voters.filter((voter) => isLeft(voter) && !isExcused(voter)).length;
       if (remaining <= voters.length - quorum) continue;
       const message = `the lock of ${describeLease(held)} was released, but remains on ${remaining} masters: ${answers}`;

@@ -31,9 +31,27 @@ export function aclWaitEndMs(system: SimulatedSystem): number {
   return areRestricted && followsDataLoss(system, system.mainMembership, nowMs) ? nowMs + system.guardMs : -Infinity;
 }
 
-/** Whether a master has failed over and may not vote yet. It can then keep the copy of a lock that has been released. */
-export function mayKeepReleasedLock(masters: MasterSet, voter: Voter): boolean {
-  return voter.server.tookOverMs > -Infinity && !masters.isAdmitted(voter);
+/** A master that has failed over can keep the copy of a released lock, until its new server is first admitted. */
+export class FailoverExemption {
+  /** For each application's masters, the latest takeover of each server that an admission has followed. */
+  readonly #admittedTakeoversMs = new Map<MasterSet, Map<Voter, number>>();
+
+  /** Must be called after each event on a server, because a later restart hides that it has been admitted. */
+  observe(masters: MasterSet): void {
+    for (const voter of masters.voters) {
+      if (!this.#awaitsAdmission(masters, voter) || !masters.isAdmitted(voter)) continue;
+      const takeoversMs = this.#admittedTakeoversMs.get(masters) ?? new Map<Voter, number>();
+      this.#admittedTakeoversMs.set(masters, takeoversMs.set(voter, voter.server.tookOverMs));
+    }
+  }
+
+  mayKeepReleasedLock(masters: MasterSet, voter: Voter): boolean {
+    return this.#awaitsAdmission(masters, voter) && !masters.isAdmitted(voter);
+  }
+
+  #awaitsAdmission(masters: MasterSet, voter: Voter): boolean {
+    return voter.server.tookOverMs > (this.#admittedTakeoversMs.get(masters)?.get(voter) ?? -Infinity);
+  }
 }
 
 /** Whether one of these masters lost its data so shortly before a time that its quarantine could still have been running. */
