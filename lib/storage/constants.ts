@@ -4,7 +4,7 @@
  * This file owns the names of the library's keys and channels. The fixed field names within a hash are literals in the
  * scripts, and are listed in `protocol/guardRecord.ts` and `lua/lib/readerIndex.lua`.
  *
- * The Lua build inlines these constants into the scripts: run `npm run build:lua` after changing one.
+ * The Lua build inlines these constants into the scripts.
  */
 
 // Key and channel names. Other releases use the same servers during a rolling update, so these must never change.
