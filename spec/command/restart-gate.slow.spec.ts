@@ -5,7 +5,7 @@ import { expect } from 'chai';
 import type { LockStatus } from '../../lib';
 import { openSettled, serverAt, useServerProxies, useServers } from '../recovery/setup';
 import { admissionOf } from '../support/guardRecords';
-import { GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
+import { addressesOf, collectWarnings, GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
 import { removeFolder } from '../support/removeFolder';
 import { PATIENT_MS, until } from '../support/until';
 import { useCommand } from './command';
@@ -56,6 +56,13 @@ describe('redlock status between restarts', function () {
     expect(await passGate('default', { restart_guard: 2 * LONG })).to.match(/HSET \S+ \S+ 120000/);
   });
 
+  it('leaves it to a service with the default restart_guard to warn of the stored one', async () => {
+    const warnings: string[] = [];
+    await locks.open({ connections: addressesOf(proxies) }, collectWarnings(warnings));
+
+    await until(() => warnings.some((warning) => warning.includes('HSET')), 'the service warns');
+  });
+
   it('names a master that has been restored for only one prefix, until it has all keys', async () => {
     const options = { key_prefix: 'app:' };
     await serverAt(servers, 1).command('SET', 'billing:key', 'theirs', 'PX', 5 * LONG);
@@ -66,6 +73,9 @@ describe('redlock status between restarts', function () {
     const asAdmin = await run(['status'], 'default', options).ended;
     expect(asAdmin.code).to.equal(0);
     expect(asAdmin.errors).to.match(notice);
+    const { child, ended } = run(['status', '--watch'], 'app', options);
+    child.stderr?.once('data', () => child.kill('SIGINT'));
+    expect((await ended).errors).to.match(notice);
     expect((await run(['list', '*'], 'app', options).ended).errors).to.equal('');
 
     expect(await passGate('default')).to.equal('');
