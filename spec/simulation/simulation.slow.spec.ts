@@ -9,6 +9,8 @@ describe('The library in a simulation with standalone masters', function () {
 
   // Only half of the default mix is about mutexes. The rest has the recipes, used servers, idle masters and rolling cuts.
   itSurvivesMix('one application', 2 * SEEDS);
+  // The default mix has neither readers nor semaphores.
+  itSurvivesMix('readers and semaphores', SEEDS / 2);
   itSurvivesMix('stalls', SEEDS);
   itSurvivesMix('moved names', SEEDS);
   // Each of these schedules waits out four rollouts, so it takes several times as long.
