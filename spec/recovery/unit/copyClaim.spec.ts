@@ -68,7 +68,8 @@ describe('The copy claim', () => {
       const reading = await store.refresh(target.connect());
       await new LockCopier().copy({ ...reading, runScript: storeClaimOn(target) }, { ...store.copyScope, isTrial }, []);
 
-      expect(decodeClaim(target.claim)?.firstTriedAtMs === undefined).to.equal(isTrial);
+      const { firstTriedAtMs } = decodeClaim(target.claim ?? '') ?? expect.fail('there is no claim');
+      expect(firstTriedAtMs === undefined).to.equal(isTrial);
     });
   }
 });
