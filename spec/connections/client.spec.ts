@@ -1,5 +1,7 @@
 import { tracingChannel } from 'node:diagnostics_channel';
 import { expect } from 'chai';
+import { Redis } from 'ioredis';
+import { spy } from 'sinon';
 import { RedisWithAuthFallback } from '../../lib/master/connection/RedisWithAuthFallback';
 import { defineScript } from '../../lib/master/Script';
 import { ScriptCall } from '../../lib/master/connection/ScriptCall';
@@ -63,6 +65,19 @@ describe('The client of a master', () => {
     } finally {
       client?.disconnect();
       await interceptor.stop();
+    }
+  });
+
+  it('hides the credentials in HELLO from tracing tools that wrap sendCommand', async () => {
+    const sendCommand = spy(Redis.prototype, 'sendCommand');
+    try {
+      const redis = await connect(server.port, { username: 'app', password: 'secret' });
+      const hello = sendCommand.args.find(([{ name }]) => name === 'hello');
+
+      expect(hello?.[0].args).to.eql(['3', 'AUTH', '?', '?']);
+      expect(await redis.call('ACL', 'WHOAMI')).to.equal('app');
+    } finally {
+      sendCommand.restore();
     }
   });
 
