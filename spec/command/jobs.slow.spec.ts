@@ -53,14 +53,27 @@ describe('A job that several hosts start with redlock run', function () {
     expect(await next.ended).to.include({ code: 0, output: 'done\n' });
   });
 
-  it('runs on another host with --retry if SIGTERM stopped it on the first, whatever its exit code was', async () => {
-    const first = host(RETRIED, 'exec ./work');
+  for (const signal of ['SIGTERM', 'SIGINT'] as const) {
+    it(`runs on another host with --retry if ${signal} stopped it on the first, whatever its exit code was`, async () => {
+      const first = host(RETRIED, 'exec ./work');
+      await work.begun();
+      const next = host(RETRIED, 'echo done');
+      await waiting(1);
+      first.child.kill(signal);
+      expect((await first.ended).code).to.equal(0);
+      expect(await next.ended).to.include({ code: 0, output: 'done\n' });
+    });
+  }
+
+  it('counts as done with --retry if it succeeds after SIGQUIT, on which a JVM only prints its threads', async () => {
+    const script = "trap 'echo QUIT >> log' QUIT; echo begin >> log; until [ -e go ]; do sleep 0.05; done; true";
+    const first = host(RETRIED, script);
     await work.begun();
-    const next = host(RETRIED, 'echo done');
-    await waiting(1);
-    first.child.kill('SIGTERM');
+    first.child.kill('SIGQUIT');
+    await until(() => work.logged().includes('QUIT'), 'the job has received the signal', PATIENT_MS);
+    work.finish();
     expect((await first.ended).code).to.equal(0);
-    expect(await next.ended).to.include({ code: 0, output: 'done\n' });
+    expect(await host(RETRIED, 'echo again').ended).to.include({ code: 0, output: '' });
   });
 
   const markerTtlMs = async (): Promise<number> =>
