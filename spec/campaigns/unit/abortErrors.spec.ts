@@ -14,7 +14,8 @@ const ABORTS: Readonly<Record<string, ErrorFor>> = {
   axios: (signal) => axiosError(signal),
   'axios with its fetch adapter': (signal) => axiosError(signal, 'the message of the reason'),
   'axios with a controller that follows the signal': () => axiosError(AbortSignal.abort()),
-  execa: (signal) => errorWith('Command was canceled: sleep 5', { name: 'ExecaError', cause: signal.reason }),
+  execa: (signal) =>
+    errorWith('Command was canceled: sleep 5', { name: 'ExecaError', cause: signal.reason as unknown }),
   openai: () => errorWith('Request was aborted.'),
   'the body of an S3 download': () => errorWith('aborted', { code: 'ECONNRESET' }),
 };

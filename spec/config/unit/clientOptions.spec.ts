@@ -8,6 +8,7 @@ import { DropInOptions } from '../../../lib/compat/dropInOptions';
 import { type LockConfig, parseConfig } from '../../../lib/config/LockConfig';
 import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
 import { resolveMasters } from '../../../lib/config/resolveMasters';
+import { PASS_THE_CLIENT } from '../../../lib/contract/configErrors';
 import { ConfigParams } from '../../../lib/contract/ConfigParams';
 import { configErrorOf } from './configErrorOf';
 import { parseFile } from './parseFile';
@@ -168,6 +169,45 @@ describe('The options of Redis clients', () => {
         expect(parse({ [name]: () => {} }).warnings.join(), place).to.include(name);
       expect(parse({ redisOptions: { retryStrategy: () => 1 } }).warnings.join(), place).to.include('redisOptions');
     }
+  });
+
+  it('are ignored with one warning for each section of commands or reply types', () => {
+    const code = { one: { transformReply: () => 1 } };
+    const settings = { scripts: code, modules: code, functions: code, commandOptions: { typeMapping: { 36: Buffer } } };
+    for (const place of ['in a connection', 'at the top level', 'in the second argument, after a client'])
+      expect(PLACES[place]?.(settings).warnings, place).to.have.length(4);
+  });
+
+  it('leave a connection alone that has the name of such a section', async () => {
+    const config = parseConfig({ connections: { scripts: NODE } });
+    expect(await masterOf(config)).to.include({ address: 'b:7000' });
+  });
+
+  it('are reported by their own key if the rest of socket is in use', () => {
+    const settings = { socket: { ...NODE, reconnectStrategy: () => 1 } };
+    const namesIn = ({ warnings }: LockConfig): unknown => warnings.map((warning) => warning.split(' ')[0]);
+    expect(namesIn(parseConfig(settings))).to.eql(['socket.reconnectStrategy']);
+    expect(namesIn(parseConfig([settings]))).to.eql(['connections.0.socket.reconnectStrategy']);
+  });
+
+  it('cause one warning that says to pass the client, if only a client can supply them', () => {
+    const natMap = { '10.0.0.1:6379': NODE, '10.0.0.2:6379': NODE };
+    const group = { sentinels: [NODE], name: 'm' };
+    for (const settings of [{ natMap }, { natMap: () => NODE }, { tls: true, sentinelTLS: { ca: 'x', key: 'y' } }]) {
+      const { warnings } = parseConfig([{ ...group, ...settings }]);
+      expect(warnings).to.have.length(1);
+      expect(warnings[0]).to.include(PASS_THE_CLIENT);
+    }
+    expect(parseConfig(client, { natMap }).warnings.join()).to.include('natMap').and.not.to.include(PASS_THE_CLIENT);
+  });
+
+  it('are rejected with the advice to pass the client, if ignoring them would weaken TLS or the login', async () => {
+    for (const settings of [
+      { sentinels: [NODE], name: 'm', sentinelTLS: { ca: 'x' } },
+      { ...NODE, tls: { checkServerIdentity: () => undefined } },
+      { ...NODE, credentialsProvider: { credentials: () => ({}) } },
+    ])
+      expect((await configErrorOf(() => parseConfig([settings]))).message).to.include(PASS_THE_CLIENT);
   });
 
   const connections: readonly (readonly [settings: Settings, address: string, db: number])[] = [

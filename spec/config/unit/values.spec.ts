@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { resolveMasters } from '../../../lib/config/resolveMasters';
+import { PASS_THE_CLIENT } from '../../../lib/contract/configErrors';
 import { ConfigParams } from '../../../lib/contract/ConfigParams';
 import { Descriptor } from '../../../lib/contract/Descriptor';
 import { References } from '../../../lib/contract/References';
@@ -12,6 +13,7 @@ class Provider {}
 /** Returns the expected message. For a password, it also says where a function is allowed. */
 const expectedMessage = (key: string, problem: string): string => {
   if (!problem.endsWith('is a function')) return `${key} ${problem}`;
+  if (key.endsWith('checkServerIdentity')) return `${key} ${problem}. ${PASS_THE_CLIENT}`;
   const provider = 'To supply a password from a function, use credential.password in a plain object';
   return `${key} ${problem}. ${key.endsWith('password') ? provider : 'Call it and pass the result'}`;
 };

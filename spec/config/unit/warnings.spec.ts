@@ -37,6 +37,13 @@ describe('The warnings about a configuration', () => {
       ],
     ],
     [
+      'a timeout among the options, with the place where it belongs',
+      { options: { timeout: 5_000 } },
+      [
+        'options.timeout is ignored. The time to wait for a lock belongs in mutex(), as in lock.mutex(key, { timeout: 5000 }), and the time to connect in options.connect_timeout',
+      ],
+    ],
+    [
       'unknown sections, with a suggestion',
       {
         conections: [{ host: 'a' }, { host: 'b' }],
