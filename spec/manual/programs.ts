@@ -1,10 +1,11 @@
 import { type ChildProcessWithoutNullStreams, execFile, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { buildSync } from 'esbuild';
 import ts from 'typescript';
+import { runsUntilSignal } from './fragments';
 import { ROOT, type Block } from './pages';
 
 const PACKAGE = 'pip-services4-redlock-node';
@@ -80,18 +81,21 @@ export class Programs {
   }
 
   /**
-   * Runs a block that `build` has bundled, and waits for its process to exit.
+   * Runs a block that `build` has bundled, and waits for its process to exit. A block that runs until SIGTERM gets that signal
+   * after its first output.
    *
    * @throws Error with the program's output if the program fails or does not exit
    */
-  async run(block: Block): Promise<Run> {
-    const { stdout, stderr } = await promisify(execFile)(process.execPath, [this.bundleOf(block)], {
+  async run(block: Block, limitMs = LIMIT_MS): Promise<Run> {
+    const running = promisify(execFile)(process.execPath, [this.bundleOf(block)], {
       cwd: this.folder,
       // Test runners set NODE_ENV. Without it, the example that uses `memory://` would print a warning.
       env: { ...process.env, NODE_ENV: 'test' },
-      timeout: LIMIT_MS,
+      timeout: limitMs,
       killSignal: 'SIGKILL',
     });
+    if (runsUntilSignal(block)) running.child.stdout?.once('data', () => running.child.kill('SIGTERM'));
+    const { stdout, stderr } = await running;
     return { output: stdout.trimEnd().split('\n'), errors: stderr };
   }
 
@@ -126,6 +130,8 @@ export class Programs {
       fileExists: ts.sys.fileExists.bind(ts.sys),
       readFile: ts.sys.readFile.bind(ts.sys),
       directoryExists: ts.sys.directoryExists.bind(ts.sys),
+      // The packages of extras/ are linked, and their own dependencies can be found only from their real folders.
+      realpath: (path) => realpathSync(path),
       getCompilationSettings: () => options,
       getCurrentDirectory: () => this.folder,
       getDefaultLibFileName: ts.getDefaultLibFilePath,

@@ -3,11 +3,13 @@ import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
 import { Agent, get, type IncomingMessage } from 'node:http';
 import { text as readText } from 'node:stream/consumers';
+import { Queue } from 'bullmq';
 import { expect } from 'chai';
 import { freePort } from '../support/freePort';
 import { GENEROUS_TIMEOUTS, useMasters } from '../support/locks';
 import { limitToBeat, PATIENT_MS, until } from '../support/until';
-import { blocksOf, pageAt } from './pages';
+import { blockWith, partBefore, replaced } from './fragments';
+import { pageAt } from './pages';
 import { Programs } from './programs';
 
 /** Fastify's default. A service that waits for its keep-alive connections exits only after this time. */
@@ -16,28 +18,19 @@ const KEEP_ALIVE_MS = 72_000;
 const OPTIONS = JSON.stringify({ ...GENEROUS_TIMEOUTS, ttl: 600_000, restart_guard: 600_000 });
 
 /**
- * Defines `pay`, whose callers queue for one lock. The first holds it until after the signal, so the others are still
- * waiting when the shutdown begins.
+ * Defines `work`, which lasts until after the signal, and `charge`, whose callers queue for one lock to do it. All but the first
+ * are still waiting when the shutdown begins.
  */
 const WORK = `
 const signalled = new Promise((resolve) => process.once('SIGTERM', resolve));
-const pay = (lock) => {
+const work = () => signalled.then(() => new Promise((resolve) => setTimeout(resolve, 100, 'paid')));
+const charge = (lock) => {
   console.log('called');
-  return lock.mutex('account', { timeout: Infinity }).withLock(async () => {
-    await signalled;
-    return new Promise((resolve) => setTimeout(resolve, 100, 'paid'));
-  });
+  return lock.mutex('account', { timeout: Infinity }).withLock(work);
 };`;
 
-/** Returns the code block of a page that handles SIGTERM. */
-const recipeOn = (file: string): string =>
-  blocksOf(pageAt(file)).find(({ text }) => text.includes("'SIGTERM'"))?.text ?? expect.fail(`${file} has no recipe`);
-
-/** Returns the part of a recipe that comes before its demonstration. */
-function partBefore(recipe: string, marker: string): string {
-  expect(recipe).to.include(marker);
-  return recipe.slice(0, recipe.indexOf(marker));
-}
+/** Returns the first code block of a page that handles SIGTERM. */
+const recipeOn = (file: string): string => blockWith(file, "'SIGTERM'").text;
 
 describe('The recipe for shutting down', function () {
   this.timeout(300_000);
@@ -58,7 +51,7 @@ describe('The recipe for shutting down', function () {
   });
 
   const createLock = (): string => `
-    import { campaign, Context, isLockError, RedisLock } from 'pip-services4-redlock-node';
+    import { campaign, Context, isLockError, oncePer, RedisLock } from 'pip-services4-redlock-node';
     import { setTimeout as sleep } from 'node:timers/promises';
     const lock = new RedisLock('${masters[0]?.uri}', ${OPTIONS});`;
 
@@ -105,7 +98,7 @@ describe('The recipe for shutting down', function () {
     const server = `
       import { createServer } from 'node:http';
       const server = createServer({ keepAliveTimeout: ${KEEP_ALIVE_MS} }, (_request, response) => {
-        pay(lock).then((result) => response.end(result), (error) => response.end(error.code));
+        charge(lock).then((result) => response.end(result), (error) => response.end(error.code));
       }).listen(${port}, '127.0.0.1', () => console.log('listening'));`;
     start(createLock(), WORK, server, recipeOn('docs/locks.md'));
 
@@ -115,7 +108,7 @@ describe('The recipe for shutting down', function () {
   it('a Fastify service answers the requests on its keep-alive connections, and exits', async () => {
     const port = await freePort();
     const listen = `
-      app.get('/pay', () => pay(lock));
+      app.get('/pay', () => charge(lock));
       await app.listen({ port: ${port}, host: '127.0.0.1' });
       console.log('listening');`;
     start(createLock(), WORK, partBefore(recipeOn('docs/recipes.md'), '// A real service'), listen);
@@ -123,20 +116,53 @@ describe('The recipe for shutting down', function () {
     await expectRequestsToFinish(port);
   });
 
-  it('a NestJS application lets the holder finish, and exits', async () => {
-    const recipe = partBefore(pageAt('examples/recipes/nestjs.mts').text, 'const orders')
-      .replace('6381', String(masters[0]?.port))
-      .replace('new Locks(redis)', `new Locks(redis, ${OPTIONS})`);
-    start(recipe, WORK, 'console.log(await pay(app.get(Locks)));');
+  /** The recipe of a queue worker without its demonstration. Its jobs do `work` under the lock `account`. */
+  function workerIn(file: string): string {
+    let recipe = partBefore(pageAt(`examples/recipes/${file}`).text, '// This example');
+    recipe = replaced(recipe, '6381', String(masters[0]?.port));
+    recipe = replaced(recipe, /(new (?:RedisLock|Locks)\(\w+)\)/, `$1, ${OPTIONS})`);
+    recipe = replaced(recipe, '`accounts/${data.account}`', "'account'");
+    return replaced(recipe, '() => pay(data)', 'work');
+  }
 
-    // After its hooks, Nest ends the process with the signal that it has received.
+  // After its hooks, Nest ends the process with the signal that it has received.
+  for (const [file, ending] of Object.entries({ 'bullmq.mts': 0, 'nestjs.mts': 'SIGTERM' })) {
+    it(`the worker of ${file} finishes its running jobs, leaves the others in the queue, and exits`, async () => {
+      const queue = new Queue('payments', { connection: { host: '127.0.0.1', port: masters[0]?.port ?? 0 } });
+      try {
+        start(WORK, workerIn(file), "await queue.addBulk(Array(100).fill({ name: 'pay', data: {} }));");
+        await until(async () => (await queue.getActiveCount()) === 10, 'ten jobs are running', PATIENT_MS);
+
+        expect(await stopWith('SIGTERM'), output).to.equal(ending);
+        // A job whose attempt has failed would be delayed.
+        const counts = await queue.getJobCounts('completed', 'waiting', 'active', 'delayed', 'failed');
+        expect(counts).to.include({ completed: 10, waiting: 90, active: 0, delayed: 0, failed: 0 });
+      } finally {
+        await queue.obliterate({ force: true });
+        await queue.close();
+      }
+    });
+  }
+
+  it('a NestJS application lets a holder outside of its workers finish, and exits', async () => {
+    start(WORK, workerIn('nestjs.mts'), 'console.log(await charge(app.get(Locks)));');
+
     expect(await stopWith('SIGTERM'), output).to.equal('SIGTERM');
     expect(output).to.equal('called\npaid\n');
   });
 
+  it('a periodic job finishes its run, and exits', async () => {
+    const recipe = replaced(blockWith('docs/jobs.md', 'setInterval').text, "mutex('report')", "mutex('account')");
+    const report = "(console.log('started'), console.log(await work()))";
+    start(createLock(), WORK, replaced(recipe, "console.log('sent')", report));
+    await printed('started');
+
+    expect(await stopWith('SIGTERM'), output).to.equal(0);
+    expect(output).to.include('paid').and.not.include('CLOSED');
+  });
+
   it('a leader gives up its lock, and exits', async () => {
-    const recipe = recipeOn('docs/jobs.md').replace("'billing'", "'account'");
-    start(createLock(), recipe.replace(/^.*process\.kill.*$/m, ''));
+    start(createLock(), replaced(blockWith('docs/jobs.md', 'campaign(').text, "'billing'", "'account'"));
     await printed('leading');
 
     expect(await stopWith('SIGTERM'), output).to.equal(0);
