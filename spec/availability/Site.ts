@@ -4,8 +4,9 @@ import { nextTick } from '../support/fakeTimers';
 import { gate } from '../support/gate';
 import { MasterConnection } from '../support/MasterConnection';
 import { RedisServer } from '../support/RedisServer';
-import { addressOf, Client, hostAt, type Target } from './Client';
+import { Client, hostAt, type Target } from './Client';
 import { PacedClock } from './PacedClock';
+import type { Setup } from './setups';
 
 /** The `node_timeout` of the rows that are about timeouts. It is the default. */
 export const NODE_TIMEOUT_MS = 500;
@@ -21,16 +22,23 @@ export class Site {
   private nextHang = gate();
   private readonly cleanUps: (() => Promise<unknown>)[] = [];
   private options: RedisLockOptions = {};
-  private pair: { readonly holder: Client; readonly caller: Client } | null = null;
+  private clients: Readonly<Record<'holder' | 'caller' | 'waiter', Client>> | null = null;
+
+  constructor(readonly setup: Setup) {}
 
   /** The client that has taken locks before the event. */
   get holder(): Client {
-    return this.pair?.holder ?? expect.fail('the row has not connected');
+    return this.clients?.holder ?? expect.fail('the row has not connected');
   }
 
   /** The client that competes for those locks, and adopts the ones that were handed over. */
   get caller(): Client {
-    return this.pair?.caller ?? expect.fail('the row has not connected');
+    return this.clients?.caller ?? expect.fail('the row has not connected');
+  }
+
+  /** The client whose calls have been waiting since before the event. Their retries would keep the other two from being idle. */
+  get waiter(): Client {
+    return this.clients?.waiter ?? expect.fail('the row has not connected');
   }
 
   /** Registers a step for {@link close}, which runs the latest one first. */
@@ -38,16 +46,20 @@ export class Site {
     this.cleanUps.unshift(cleanUp);
   }
 
+  /** Starts a server without keys, such as a replica or a node that rejoins its cluster. */
   async startServer(args: readonly string[] = []): Promise<RedisServer> {
-    const server = await RedisServer.start({ args: ['--repl-diskless-sync-delay', '0', ...args] });
+    const setupArgs = await this.setup.serverArgs(this, args.includes('--cluster-enabled') ? 'cluster' : 'master');
+    const server = await RedisServer.start({ args: ['--repl-diskless-sync-delay', '0', ...setupArgs, ...args] });
     this.onClose(() => server.stop());
     this.watch(server);
     return server;
   }
 
+  /** Starts masters, with the keys that the setup gives them. */
   async startServers(count: number): Promise<readonly [RedisServer, ...RedisServer[]]> {
     const servers: [RedisServer, ...RedisServer[]] = [await this.startServer()];
     while (servers.length < count) servers.push(await this.startServer());
+    for (const server of servers) await this.setup.fill(server);
     return servers;
   }
 
@@ -67,16 +79,17 @@ export class Site {
 
   /** Opens a client, and waits until all of its masters vote. */
   async open(targets: readonly Target[]): Promise<Client> {
-    const client = new Client(targets, this.options);
+    const client = new Client(targets, this.setup.login, { ...this.setup.options, ...this.options });
     this.onClose(() => client.close());
     await client.lock.open(null);
     await client.waitForAllVotes();
     return client;
   }
 
-  /** Opens the holder and the caller. */
+  /** Opens the holder, the caller and the waiter. */
   async connect(targets: readonly Target[]): Promise<void> {
-    this.pair = { holder: await this.open(targets), caller: await this.open(targets) };
+    const [holder, caller] = [await this.open(targets), await this.open(targets)];
+    this.clients = { holder, caller, waiter: await this.open(targets) };
   }
 
   /** Starts independent masters, and connects to them. */
@@ -89,7 +102,7 @@ export class Site {
   /** Replaces the caller with a new client, as a rolling update does. */
   async restartCaller(targets: readonly Target[]): Promise<void> {
     await this.caller.close();
-    this.pair = { holder: this.holder, caller: await this.open(targets) };
+    this.clients = { holder: this.holder, caller: await this.open(targets), waiter: this.waiter };
   }
 
   async waitForAllVotes(): Promise<void> {
@@ -131,7 +144,7 @@ export class Site {
 
   private async ping(server: RedisServer): Promise<void> {
     const previous = this.servers.get(server);
-    const connection = previous?.isClosed === false ? previous : new MasterConnection(addressOf(server));
+    const connection = previous?.isClosed === false ? previous : new MasterConnection(server.endpoint);
     this.servers.set(server, connection);
     // The row may kill the server or the connection at any moment, and then there is nothing to wait for.
     await connection.call('PING').catch(() => {});

@@ -3,6 +3,7 @@
 import { expect } from 'chai';
 import { ExecutionError, isLockError, oncePer, ResourceLockedError, singleFlight, type Lease } from '../../lib';
 import { PATIENT_MS, until } from '../support/until';
+import { inBackground, promptly } from '../support/waiting';
 import { TTL_MS, type Client } from './Client';
 import type { Site } from './Site';
 
@@ -10,10 +11,12 @@ import type { Site } from './Site';
 export interface Cell {
   /** Whether the call may fail for lack of a quorum. */
   readonly mayFail: boolean;
+  /** Whether that includes a release. */
+  readonly releaseMayFail: boolean;
   /** Whether the masters are changing faster than a client can know. */
   readonly isChanging: boolean;
-  /** The client that adopts what the holder has handed over. */
-  readonly adopter: Client;
+  /** Who adopts what the holder has handed over, who must then be refused, and who must get the key after its release. */
+  readonly handOver: Readonly<Record<'adopter' | 'rival' | 'successor', Client>>;
   /** Resolves when the event has reached its next moment. */
   readonly next: Promise<void>;
 }
@@ -72,10 +75,10 @@ async function expectRefusal(cell: Cell, attempt: Attempt, client: Client): Prom
 /** A release that the cell allows to fail is not repeated, because the library must finish it in the background. */
 async function expectRelease(site: Site, cell: Cell, held: Held): Promise<void> {
   const kind = await held.release().catch((error: unknown) => {
-    if (cell.mayFail && isOutage(error)) return 'unconfirmed';
+    if (cell.releaseMayFail && isOutage(error)) return 'unconfirmed';
     throw error;
   });
-  if (cell.mayFail && kind === 'unconfirmed') await cell.next;
+  if (cell.releaseMayFail && kind === 'unconfirmed') await cell.next;
   else expect(kind, 'the outcome of the release').to.equal('released');
   await site.waitForServers();
 }
@@ -189,11 +192,11 @@ const HAND_OVER: Call = {
     // The acquire returns before the last master has replied, and the hand-over follows at once.
     const handedOver = (await site.holder.lock.mutex(key).acquire()).handOver();
     return async (cell) => {
-      const lease = await request(cell, () => cell.adopter.lock.adoptLease(handedOver));
-      const rival = cell.adopter === site.caller ? site.holder : site.caller;
+      const { adopter, rival, successor } = cell.handOver;
+      const lease = await request(cell, () => adopter.lock.adoptLease(handedOver));
       await expectRefusal(cell, mutexOn(key), rival);
       await expectRelease(site, cell, heldBy(lease));
-      await expectGrant(cell, mutexOn(key), rival);
+      await expectGrant(cell, mutexOn(key), successor);
     };
   },
 };
@@ -220,6 +223,87 @@ const SINGLE_FLIGHT: Call = {
     const read = ({ lock }: Client): Promise<number> => request(cell, () => singleFlight(lock)(key, flight));
     expect(await Promise.all([read(site.holder), read(site.caller)])).to.deep.equal([1, 1]);
   },
+};
+
+/** Starts a call that waits without a limit, and returns the rest of the check. */
+async function startWaiting(
+  site: Site,
+  key: string,
+  client: Client,
+  held: Held,
+): Promise<(cell: Cell) => Promise<void>> {
+  let isGranted = false;
+  const waiting = inBackground(
+    client.lock
+      .mutex(key)
+      .acquire({ timeout: Infinity })
+      .then(() => (isGranted = true)),
+  );
+  await site.waitForServers();
+  return async (cell) => {
+    expect(isGranted, 'the waiter has the key before its release').to.equal(false);
+    await expectRelease(site, cell, held);
+    if (cell.mayFail) await cell.next;
+    await promptly(waiting, 'the waiter gets the released key');
+    await expectRefusal(cell, mutexOn(key), site.holder);
+  };
+}
+
+const hold = async ({ holder }: Site, key: string): Promise<Held> => heldBy(await holder.lock.mutex(key).acquire());
+
+const WAITER: Call = {
+  'it has waited since before the event': async (site, key) =>
+    startWaiting(site, key, site.waiter, await hold(site, key)),
+  'it begins to wait now': async (site, key) => {
+    const held = await hold(site, key);
+    return async (cell) => (await startWaiting(site, key, site.caller, held))(cell);
+  },
+};
+
+const RENEWED_LEASE: Call = {
+  'a renewal that is due now succeeds, at the latest when the outage ends': async (site, key) => {
+    const lease = await site.holder.lock.mutex(key).acquire({ autoRenew: true });
+    const remaining = lease.remaining.bind(lease);
+    // Only a renewal can raise the remaining time above this again.
+    await lease.extend(TTL_MS / 2);
+    return async (cell) => {
+      const relax = site.holder.hurryRenewals(lease);
+      if (cell.mayFail) await cell.next;
+      await until(() => remaining() > TTL_MS / 2 || lease.signal.aborted, 'the lease is renewed').finally(relax);
+      lease.signal.throwIfAborted();
+      await expectRefusal(cell, mutexOn(key), site.caller);
+      await expectRelease(site, cell, heldBy(lease));
+    };
+  },
+};
+
+/** A single attempt takes one or two round trips, and a few more if it has to queue behind the other checks of its moment. */
+const PROMPT_ROUND_TRIPS = 100;
+
+/**
+ * The event does not go on before this check has ended. It counts round trips instead of time, because a busy machine delays
+ * them as much as the attempt. While the masters are changing, the attempt may also wait for a reconnection or a timeout.
+ */
+function endsPromptly(attempt: (lock: Client['lock'], key: string) => Promise<unknown>): Check {
+  return async (site, key) => async (cell) => {
+    let hasEnded = false;
+    const ending = inBackground(attempt(site.caller.lock, key).finally(() => (hasEnded = true)));
+    for (let roundTrips = 0; !hasEnded && !cell.isChanging; roundTrips++) {
+      expect(roundTrips, 'the round trips that have overtaken the attempt').to.be.below(PROMPT_ROUND_TRIPS);
+      await site.waitForServers();
+    }
+    try {
+      expect(await promptly(ending, 'the attempt ends'), 'the result for a free key').to.not.be.oneOf([null, false]);
+    } catch (error) {
+      if (!cell.mayFail || !isOutage(error)) throw error;
+    }
+  };
+}
+
+const SINGLE_ATTEMPT: Call = {
+  tryAcquire: endsPromptly((lock, key) => lock.mutex(key).tryAcquire()),
+  tryAcquireLock: endsPromptly((lock, key) => lock.tryAcquireLock(null, key, TTL_MS)),
+  'timeout: 0': endsPromptly((lock, key) => lock.mutex(key).acquire({ timeout: 0 })),
 };
 
 const IS_READY: Call = {
@@ -249,6 +333,9 @@ export const CALLS = {
   'the Pip.Services interface': checksOf(pipServicesLock),
   'the drop-in class': checksOf(dropInLock),
   'isReady()': IS_READY,
+  'a waiter gets the released key': WAITER,
+  'a renewed lease survives': RENEWED_LEASE,
+  'a single attempt ends promptly': SINGLE_ATTEMPT,
 } as const satisfies Readonly<Record<string, Call>>;
 
 export type CallName = keyof typeof CALLS;

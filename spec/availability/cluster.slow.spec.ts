@@ -4,23 +4,25 @@ import { RedisCluster, type ClusterOptions } from '../support/cluster/RedisClust
 import { freePort } from '../support/freePort';
 import type { RedisServer } from '../support/RedisServer';
 import { PATIENT_MS, until } from '../support/until';
-import { clusterAt, TTL_MS } from './Client';
+import { clusterAt, HASH_TAGS, TTL_MS } from './Client';
 import { describeDisagreement } from './disagreement';
 import { PASSAGES } from './passages';
 import type { Site } from './Site';
-import { describeRow, type Moment } from './table';
+import { describeRow } from './table';
 
 async function startCluster(site: Site, options: ClusterOptions = {}): Promise<RedisCluster> {
-  const cluster = await RedisCluster.start(options);
+  const args = [...(await site.setup.serverArgs(site, 'cluster')), ...(options.args ?? [])];
+  const cluster = await RedisCluster.start({ ...options, args });
   site.onClose(() => cluster.stop());
   for (const { server } of cluster.nodes) site.watch(server);
+  for (const [index, hashTag] of HASH_TAGS.entries())
+    await site.setup.fill(cluster.nodes[index] ?? expect.fail('too few primaries'), hashTag);
   return cluster;
 }
 
-const WITHOUT_PLAIN_KEYS: Moment = { mayFail: PASSAGES.plainKey, only: 'the drop-in class' };
-
 describeRow('A primary of a cluster fails over as planned', {
   moments: { 'as it begins': {}, 'at the promotion': {}, afterwards: {} },
+  alsoWithAclFile: true,
   async setUp(site) {
     const cluster = await startCluster(site, { replicas: 1 });
     const [primary = expect.fail('no node serves the voting slot')] = await ownersOf(cluster);
@@ -57,7 +59,12 @@ async function waitUntilKnown(moved: RedisServer, nodes: readonly RedisServer[])
 
 describeRow('The nodes of a cluster return on new addresses, one at a time', {
   moments: {
-    'while the first is down': WITHOUT_PLAIN_KEYS,
+    'while the first is down, with keys of another node': { hashTag: HASH_TAGS[1] },
+    'while the first is down, with its keys': {
+      hashTag: HASH_TAGS[0],
+      mayFail: PASSAGES.plainKey,
+      only: 'the drop-in class',
+    },
     'when the first has returned': {},
     'when all have returned': {},
   },
@@ -68,7 +75,10 @@ describeRow('The nodes of a cluster return on new addresses, one at a time', {
       const nodes = cluster.nodes.map(({ server }) => server);
       for (const [index, node] of nodes.entries()) {
         const reschedule = await evict(site, node);
-        if (index === 0) await check('while the first is down');
+        if (index === 0) {
+          await check('while the first is down, with keys of another node');
+          await check('while the first is down, with its keys');
+        }
         const moved = (nodes[index] = await reschedule());
         await waitUntilKnown(moved, nodes);
         await site.waitForAllVotes();

@@ -17,5 +17,9 @@ export const PASSAGES = {
     file: 'docs/operations.md',
     quote: 'a lock that an old process hands over to a new one can be lost',
   },
+  handOverOnTheWayBack: {
+    file: 'docs/operations.md',
+    quote: 'a lock that was handed over can stay taken until its TTL ends',
+  },
   unnoticed: { file: 'lib/api/Lock.ts', quote: 'as far as this process knows' },
 } as const satisfies Readonly<Record<string, Passage>>;

@@ -5,6 +5,7 @@ import { describeRow } from './table';
 for (const hasData of [true, false]) {
   describeRow(`One of three masters restarts ${hasData ? 'with' : 'without'} its data`, {
     moments: { 'while it is down': {}, 'as it returns': {}, afterwards: {}, 'while the next one is down': {} },
+    alsoWithAclFile: !hasData,
     async setUp(site) {
       const [first, second] = await site.connectToMasters(3);
       return async (check) => {
@@ -25,6 +26,7 @@ for (const hasData of [true, false]) {
 
 describeRow('The only master restarts with its data', {
   moments: { 'while it is down': { mayFail: PASSAGES.noQuorum }, afterwards: {} },
+  alsoWithAclFile: true,
   async setUp(site) {
     const [master] = await site.connectToMasters(1);
     return async (check) => {

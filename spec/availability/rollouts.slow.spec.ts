@@ -13,9 +13,12 @@ for (let step = 1; step < MASTER_COUNTS.length; step++) {
 
   describeRow(`A rollout changes the number of masters from ${from} to ${to}`, {
     moments: {
-      'while old and new processes run':
-        Math.min(from, to) === 1 ? { callerMayNotAdopt: PASSAGES.handOverInRollout } : {},
+      'while old and new processes run': {
+        ...(from === 1 && { callerMayNotAdopt: PASSAGES.handOverInRollout }),
+        ...(to === 1 && { adoptedMayStayTaken: PASSAGES.handOverOnTheWayBack }),
+      },
     },
+    alsoWithAclFile: to > from,
     async setUp(site) {
       const servers = await site.startServers(3);
       const firstOf = (count: number) => servers.slice(0, count).map(hostAt);

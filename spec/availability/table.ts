@@ -1,6 +1,6 @@
 /**
  * The table of ordinary events against kinds of call. A refusal is always safe, so only a check that expects success can notice a
- * needless one. The spec files of this folder are the rows, and `calls.ts` has the columns.
+ * needless one. The same goes for a delay or a lost lease. The spec files of this folder are the rows, and `calls.ts` has the columns.
  *
  * A row makes its event happen once, and names the moments at which all calls are checked. Each call at each moment is a cell, and
  * is reported as one test. A cell must succeed unless its moment names a passage of the manual that allows it to fail.
@@ -12,32 +12,42 @@ import { gate } from '../support/gate';
 import { PATIENT_MS } from '../support/until';
 import { CALLS, type CallName, type Cell } from './calls';
 import { PASSAGES, type Passage } from './passages';
+import { WITH_ACL_FILE, WITHOUT_USERS, type Setup } from './setups';
 import { Site } from './Site';
 
 export interface Moment {
   /** Allows requests to fail for lack of a quorum. Even then, a free lock must not be reported as busy. */
   readonly mayFail?: Passage;
-  /** Limits `mayFail` to one kind of call. */
+  /** Limits `mayFail` to the acquires and extensions of one kind of call. */
   readonly only?: CallName;
   /** Allows the caller to fail to adopt a lock. The holder's client then adopts it instead. */
   readonly callerMayNotAdopt?: Passage;
+  /** Allows a lock that the caller has adopted and released to stay taken for the holder. It must be free for the caller. */
+  readonly adoptedMayStayTaken?: Passage;
+  /** Puts all keys of the moment into one slot of a cluster. */
+  readonly hashTag?: string;
   /** Whether the masters are changing faster than a client can know, so that `isReady()` may lag behind. */
   readonly isChanging?: true;
 }
 
 /**
  * Starts all checks of a moment in the current tick, and resolves when they have ended. Those that are allowed to fail go on
- * at the next moment, which waits for them instead. It never rejects.
+ * at the next moment, which waits for them instead, except for the single attempts. It never rejects.
  */
 export type CheckAll<Name extends string> = (moment: Name) => Promise<void>;
 
 export interface Row<Name extends string> {
   readonly moments: Readonly<Record<Name, Moment>>;
+  /** Repeats the row in the recommended setup. That is worth its time if the library has to reconnect or to copy locks. */
+  readonly alsoWithAclFile?: boolean;
   /** Starts the servers and connects the clients. It returns the event, which runs after the calls have prepared their keys. */
   setUp(site: Site): Promise<(check: CheckAll<NoInfer<Name>>) => Promise<void>>;
 }
 
 const CALL_NAMES = Object.keys(CALLS) as CallName[];
+
+/** The event waits for this column even during an outage, so that the end of the outage cannot be what ends an attempt. */
+const PROMPT: CallName = 'a single attempt ends promptly';
 
 /** A moment at which the clients have yet to notice the event, or are reconnecting because of it. */
 export const CHANGING: Moment = { isChanging: true };
@@ -67,9 +77,9 @@ class CellRun {
     private readonly checks: readonly (readonly [string, (cell: Cell) => Promise<void>])[],
   ) {}
 
-  static async prepare(site: Site, moment: string, call: CallName): Promise<CellRun> {
+  static async prepare(site: Site, keyPrefix: string, call: CallName): Promise<CellRun> {
     const checks = Object.entries(CALLS[call]).map(
-      async ([title, prepare], index) => [title, await prepare(site, `${moment}/${call}/${index}`)] as const,
+      async ([title, prepare], index) => [title, await prepare(site, `${keyPrefix}/${call}/${index}`)] as const,
     );
     return new CellRun(call, await Promise.all(checks));
   }
@@ -88,8 +98,8 @@ class CellRun {
 /** @param cells receives the cells of each moment */
 async function runRow<Name extends string>(row: Row<Name>, site: Site, cells: Map<Name, CellRun[]>): Promise<void> {
   const event = await row.setUp(site);
-  for (const name of Object.keys(row.moments) as Name[]) {
-    cells.set(name, await Promise.all(CALL_NAMES.map((call) => CellRun.prepare(site, name, call))));
+  for (const [name, { hashTag = '' }] of Object.entries(row.moments) as [Name, Moment][]) {
+    cells.set(name, await Promise.all(CALL_NAMES.map((call) => CellRun.prepare(site, hashTag + name, call))));
   }
   await site.waitForServers();
 
@@ -99,13 +109,22 @@ async function runRow<Name extends string>(row: Row<Name>, site: Site, cells: Ma
     nextMoment.open();
     nextMoment = gate();
     const moment = row.moments[name];
-    const adopter = moment.callerMayNotAdopt === undefined ? site.caller : site.holder;
+    const [adopter, rival] =
+      moment.callerMayNotAdopt === undefined ? [site.caller, site.holder] : [site.holder, site.caller];
+    const handOver = { adopter, rival, successor: moment.adoptedMayStayTaken === undefined ? rival : adopter };
     const earlier = [...started];
     const awaited = (cells.get(name) ?? []).flatMap((cell) => {
       const mayFail = excuseOf(moment, cell.call) !== undefined;
-      const running = cell.run({ mayFail, isChanging: moment.isChanging === true, adopter, next: nextMoment.passed });
+      const releaseMayFail = mayFail && moment.only === undefined;
+      const running = cell.run({
+        mayFail,
+        releaseMayFail,
+        isChanging: moment.isChanging === true,
+        handOver,
+        next: nextMoment.passed,
+      });
       started.push(running);
-      return mayFail ? [] : [running];
+      return mayFail && cell.call !== PROMPT ? [] : [running];
     });
     await Promise.all([...earlier, ...awaited]);
   });
@@ -120,14 +139,24 @@ function titleOf(moment: Moment, call: CallName): string {
   if (call === 'a hand-over' && moment.callerMayNotAdopt !== undefined) {
     return `${call} works among processes with the same masters ${cite(moment.callerMayNotAdopt)}`;
   }
+  if (call === 'a hand-over' && moment.adoptedMayStayTaken !== undefined) {
+    return `${call} works, but its release may reach only the new processes ${cite(moment.adoptedMayStayTaken)}`;
+  }
+  if (call === PROMPT) return excuse === undefined ? call : `${call}, and may fail ${cite(excuse)}`;
+  if (call === 'a waiter gets the released key' || call === 'a renewed lease survives') return call;
   return excuse === undefined ? `${call} works` : `${call} may fail ${cite(excuse)}, and then works`;
 }
 
-/** Defines one row of the table. */
+/** Defines one row of the table, and its variant if it has one. */
 export function describeRow<Name extends string>(title: string, row: Row<Name>): void {
+  describeWith(WITHOUT_USERS, title, row);
+  if (row.alsoWithAclFile) describeWith(WITH_ACL_FILE, `${title}, with users.acl and another service's keys`, row);
+}
+
+function describeWith<Name extends string>(setup: Setup, title: string, row: Row<Name>): void {
   describe(title, function () {
     this.timeout(3 * PATIENT_MS);
-    const site = new Site();
+    const site = new Site(setup);
     const cells = new Map<Name, CellRun[]>();
     before('make the event happen', () => runRow(row, site, cells));
     after('stop the clients and servers', () => site.close());
