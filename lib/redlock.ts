@@ -1,11 +1,12 @@
 /**
  * The entry point `pip-services4-redlock-node/redlock`: a drop-in replacement for version 5 of the `redlock` package,
- * with the same export names.
+ * with the same export names. The class is also exported by name, as it is in the fork `@sesamecare-oss/redlock`.
  */
 import type { RedisClient } from './index';
 
 export {
   ExecutionError,
+  Redlock,
   Redlock as default,
   RedlockLock as Lock,
   ResourceLockedError,
