@@ -72,5 +72,6 @@ export function replaceSockets(): void {
     if (current === null) throw new Error('no simulation is running');
     return current.connect(host);
   };
-  Object.assign(net, { connect });
+  // The library calls `connect`, and the `ioredis` clients that an application gives to the drop-in class call its alias.
+  Object.assign(net, { connect, createConnection: connect });
 }
