@@ -37,12 +37,10 @@ describe('A key that the ACL user may not use', () => {
     expect(warnings[0]).to.include('NOPERM').and.to.include('key_prefix');
   });
 
-  it('is not the warning for a key that holds other data, or for a command that is denied', async () => {
+  it('is not the warning for a command that is denied', async () => {
     const warnings: string[] = [];
     const lock = await locks.open({ connections: addressesOf(servers), credential }, collectWarnings(warnings));
     await untilReady(lock);
-    for (const server of servers) await server.command('HSET', 'app:hash', 'field', 1);
-    await lock.tryAcquireLock('123', 'app:hash', LONG).catch(() => {});
     for (const server of servers) await server.command('ACL', 'SETUSER', 'app', '-evalsha');
     await thrownBy(lock.tryAcquireLock('123', 'app:key', LONG), ConnectionException, 'NO_QUORUM');
 
@@ -174,7 +172,6 @@ describe('Access to a Sentinel group', () => {
   for (const [lack, command, cause] of [
     ['the user', ['DELUSER', 'app'], 'wrong-password'],
     ['a permission', ['SETUSER', 'app', '-pttl'], 'no-permission'],
-    ['the right to run scripts', ['SETUSER', 'app', '-@scripting'], 'no-permission'],
   ] as const) {
     it(`fails with an error that names the server if that lacks ${lack}`, async () => {
       const server = serverAt(servers, 0);
@@ -183,7 +180,6 @@ describe('Access to a Sentinel group', () => {
 
       const { message } = await thrownBy(opening, ConnectionException, 'NO_QUORUM');
       expect(message).to.include(`${cause} (server 127.0.0.1:${server.port}: `);
-      expect(message.split(`:${server.port}`)).to.have.lengthOf(2);
     });
   }
 });

@@ -25,3 +25,18 @@ describe('The end of a working connection', () => {
     expect(eventsAfter('failover')).to.eql(['master-unavailable']);
   });
 });
+
+describe('An error that concerns one key', () => {
+  function warningsAfter(kind: MasterErrorKind, message: string): number {
+    const events: string[] = [];
+    const observer = { emit: (event: LockEvent): void => void events.push(event.kind) } as Observer;
+    const master = { state: { kind: 'ready' }, lastRejection: new MasterError('m', kind, message) } as Master;
+    new StateReporter(observer, '', new Outage([], 0)).update(master);
+    return events.filter((event) => event === 'warning').length;
+  }
+
+  it('causes the warning about the ACL only if it is a denial', () => {
+    expect(warningsAfter('no-permission', 'NOPERM No permissions to access a key')).to.equal(1);
+    expect(warningsAfter('cross-slot', "CROSSSLOT Keys in request don't hash to the same slot")).to.equal(0);
+  });
+});
