@@ -101,8 +101,8 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
   {
     bug: 'an expired membership can still vote',
     file: 'lib/admission/guardUpkeep.ts',
-    text: 'if (hasExpiredEntry)',
-    replacement: 'if (false)',
+    text: 'hasExpiredEntry ? await',
+    replacement: 'false ? await',
     spec: 'spec/recovery/unit/guardFacts.spec.ts',
     title: 'to drop an expired entry',
   },
