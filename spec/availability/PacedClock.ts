@@ -5,7 +5,7 @@ const STEP_MS = 5;
 const { setTimeout: realSetTimeout } = globalThis;
 
 /**
- * Replaces the clocks and timers of this process in the rows that are about timeouts. Time advances in small steps, and each
+ * Replaces the clocks and timers of this process in the rows in which a time limit is close. Time advances in small steps, and each
  * step waits for a reply from every server that should be responsive. A stall of the machine therefore stops the clock, and
  * a timeout expires only if the row has caused that. On a quiet machine, the clock runs almost at its usual speed.
  */

@@ -72,6 +72,11 @@ export class Site {
   /** Gives the clients that are opened from now on a short `node_timeout`, and a clock on which only the row makes it expire. */
   useTimeouts(): PacedClock {
     this.options = { node_timeout: NODE_TIMEOUT_MS };
+    return this.paceClock();
+  }
+
+  /** Gives the clients that are opened from now on a clock that stops while the machine stalls. */
+  paceClock(): PacedClock {
     const clock = new PacedClock(() => this.pingServers());
     this.onClose(() => clock.restore());
     return clock;

@@ -16,6 +16,8 @@ export function describeReconnection(
     moments: { 'at once': CHANGING, 'while the library reconnects': CHANGING, afterwards: {} },
     alsoWithAclFile,
     async setUp(site) {
+      // The checks of two moments run at once. On a busy machine, that could take longer than the protocol allows a round.
+      site.paceClock();
       const masters = await site.connectToMasters(count);
       return async (check) => {
         await Promise.all(masters.map((master) => cause(master, site.setup)));
