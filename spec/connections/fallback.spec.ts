@@ -6,6 +6,7 @@ import { defineScript } from '../../lib/master/Script';
 import { endpointAt } from '../support/endpointAt';
 import { useMasters, useProxies } from '../support/locks';
 import { until } from '../support/until';
+import { passiveOwner } from './passiveOwner';
 
 describe('The fallback of a script', () => {
   const proxies = useProxies(useMasters(1));
@@ -22,14 +23,10 @@ describe('The fallback of a script', () => {
   beforeEach(async () => {
     const onConnected = fake();
     connection = new Connection(endpointAt(proxies[0]?.port ?? 0), 300, {
+      ...passiveOwner(),
       // The connection of a master that is being prepared is kept when a command is overdue.
       isBeingPrepared: true,
       onConnected,
-      onDisconnected: () => {},
-      onOverdue: () => {},
-      onScriptMissing: () => false,
-      onMessage: () => {},
-      renewProof: () => Promise.resolve(null),
     });
     connection.open();
     await until(() => onConnected.called, 'the connection is open');

@@ -6,6 +6,7 @@ import { useMasters, useProxies } from '../support/locks';
 import { endpointAt } from '../support/endpointAt';
 import { activeTimers } from '../support/activeTimers';
 import { until } from '../support/until';
+import { passiveOwner } from './passiveOwner';
 
 const TIMEOUT_MS = 3000;
 
@@ -27,12 +28,9 @@ describe('A connection that is closed or not yet open', () => {
   beforeEach(() => {
     events = [];
     connection = new Connection(endpointAt(proxy().port), TIMEOUT_MS, {
+      ...passiveOwner(),
       onConnected: () => void events.push('connected'),
       onDisconnected: ({ kind }) => void events.push(kind),
-      onOverdue: () => {},
-      onScriptMissing: () => false,
-      onMessage: () => {},
-      renewProof: async () => null,
     });
   });
   afterEach(() => connection.close());

@@ -1,9 +1,14 @@
-import type { ConnectionOwner } from '../../lib/master/connection/Connection';
+import type { ConnectionOwner } from '../../lib/master/ServerConnection';
 
 /** The owner of a connection that ignores every event but the opening, and cannot renew a proof. */
-export function passiveOwner(onConnected: () => void): ConnectionOwner {
+export function passiveOwner(onConnected = (): void => {}): ConnectionOwner {
   return {
+    hasSingleMaster: false,
+    connectTimeoutMs: Infinity,
+    isBeingRechecked: false,
+    isBeingPrepared: false,
     onConnected,
+    onTopologyRejected: () => {},
     onDisconnected: () => {},
     onOverdue: () => {},
     onScriptMissing: () => false,

@@ -6,6 +6,7 @@ import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
 import { Connection } from '../../../lib/master/connection/Connection';
 import type { MasterError } from '../../../lib/master/errors';
 import { endpointAt } from '../../support/endpointAt';
+import { passiveOwner } from '../passiveOwner';
 
 describe('Connection', () => {
   it('reports a server that does not complete the TLS handshake in time', async () => {
@@ -19,11 +20,7 @@ describe('Connection', () => {
     };
     const failure = await new Promise<MasterError>((resolve) => {
       const connection = new Connection(endpoint, 100, {
-        onConnected: () => {},
-        onOverdue: () => {},
-        onScriptMissing: () => false,
-        onMessage: () => {},
-        renewProof: async () => null,
+        ...passiveOwner(),
         onDisconnected: (error) => void connection.close().then(() => resolve(error)),
       });
       connection.open();

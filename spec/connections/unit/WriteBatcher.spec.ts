@@ -7,11 +7,11 @@ describe('WriteBatcher', () => {
   let written: string[];
   let socket: { destroyed: boolean; write(text: string): unknown };
   let batcher: WriteBatcher;
-  let isOnlyMaster: boolean;
+  let hasSingleMaster: boolean;
 
   beforeEach(() => {
     written = [];
-    isOnlyMaster = true;
+    hasSingleMaster = true;
     socket = { destroyed: false, write: (text) => written.push(text) };
     batcher = new WriteBatcher(() => {});
   });
@@ -20,7 +20,7 @@ describe('WriteBatcher', () => {
     batcher.start(socket);
     for (const command of commands) {
       batcher.write(command);
-      batcher.writePartIfFull(isOnlyMaster);
+      batcher.writePartIfFull(hasSingleMaster);
     }
   }
 
@@ -49,7 +49,7 @@ describe('WriteBatcher', () => {
   });
 
   it('uses larger parts if the lock has several masters', async () => {
-    isOnlyMaster = false;
+    hasSingleMaster = false;
     send(...'a'.repeat(20));
     expect(written).to.eql([]);
 

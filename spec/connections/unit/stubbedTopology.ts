@@ -42,9 +42,9 @@ class StubbedTopology {
     this.#sandbox.stub(prototype, 'onMessage').callsFake((listener) => void this.#listeners.push(listener));
   }
 
-  watch(target: MasterEndpoint['target'], isOnlyMaster = true): TopologyWatcher {
+  watch(target: MasterEndpoint['target'], hasSingleMaster = true): TopologyWatcher {
     const onMoved = ({ message }: MasterError): void => void this.moves.push(message);
-    const watcher = new TopologyWatcher(endpointFor(target), LONG, onMoved, () => isOnlyMaster);
+    const watcher = new TopologyWatcher(endpointFor(target), LONG, onMoved, () => hasSingleMaster);
     this.#watchers.push(watcher);
     return watcher;
   }

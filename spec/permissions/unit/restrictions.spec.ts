@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { stub } from 'sinon';
-import type { ServerConnection } from '../../../lib/master/connection/Connection';
+import type { ServerConnection } from '../../../lib/master/ServerConnection';
 import { checkUnadapted, findRestrictions } from '../../../lib/master/connection/restrictions';
 import { ScriptCache } from '../../../lib/master/connection/ScriptCache';
 import { ScriptAdapter } from '../../../lib/master/ScriptAdapter';

@@ -30,9 +30,9 @@ describe('The Sentinels of a group', () => {
   const topology = useStubbedTopology();
 
   /** Starts to watch the group through the Sentinel `seed`, and learns the others. */
-  async function watchThrough(seed: Responder, isOnlyMaster = true) {
+  async function watchThrough(seed: Responder, hasSingleMaster = true) {
     topology().hosts.set('seed', seed);
-    const watcher = topology().watch(groupAt('seed'), isOnlyMaster);
+    const watcher = topology().watch(groupAt('seed'), hasSingleMaster);
     expect(await locatedBy(watcher)).to.equal('master');
     await topology().clock.tickAsync(0);
     return watcher;
