@@ -43,7 +43,12 @@ describe('The periodic check of a voting master', () => {
     detectStall.returns(false);
     master = new VotingMaster('A');
     const masters = [master, new RecordKeeper('B')] as unknown as Master[];
-    admission = new Admission(MEMBERSHIP, masters, 0.01, false, 0, { warnOnce: () => {}, detectStall });
+    admission = new Admission(MEMBERSHIP, masters, 0.01, false, 0, {
+      isOnlyLooking: false,
+      warnOnce: () => {},
+      onRestoringStopped: () => {},
+      detectStall,
+    });
     admitFor(PREFIX);
     const context = master.connect();
     master.admissionProof = await admission.admit(context.master, context.server, context.runScript, context.signal);

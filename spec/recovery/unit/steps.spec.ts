@@ -47,7 +47,7 @@ describe('A recovery', () => {
     store = new GuardStore(MEMBERSHIP, masters, false);
     warnings = [];
     const warnOnce = (message: string): void => void warnings.push(message);
-    recovery = new Recovery(masters, store, driftFactor, 0, { isOnlyLooking, warnOnce });
+    recovery = new Recovery(masters, store, driftFactor, 0, { isOnlyLooking, onRestoringStopped: () => {}, warnOnce });
   }
 
   beforeEach(() => {
