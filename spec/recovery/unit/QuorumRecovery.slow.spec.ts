@@ -91,6 +91,7 @@ describe('A call, while its process restores the masters that it needs for a quo
     tryAcquireLock: [{}, (lock) => lock.tryAcquireLock(null, 'key', GUARD_MS)],
     tryAcquire: [{}, (lock) => lock.semaphore('key', 2).tryAcquire()],
     'timeout: 0': [{}, (lock) => lock.mutex('key').acquire({ timeout: 0 })],
+    'singleFlight and timeout: 0': [{}, (lock) => fill(lock, 0)],
     'retries: 0': [{ retries: 0 }, (lock) => lock.mutex('key').acquire()],
   };
   for (const [name, [options, call]] of Object.entries(singleAttempts)) {
@@ -151,6 +152,24 @@ describe('A call, while its process restores the masters that it needs for a quo
       expect(await outcomeOf(fill(await prepare(), 500), 500 + ROUND_MS)).to.equal('NO_QUORUM');
     });
   }
+
+  it('waits for them with singleFlight, although the leader of its group has timed out', async () => {
+    const flight = singleFlight(await restartWhileRunning());
+    const work = { get: () => null, compute: () => 'value' };
+    const leader = flight('key', { ...work, timeout: 500 });
+    const follower = flight('key', work);
+
+    expect(await outcomeOf(leader, 500 + ROUND_MS)).to.equal('NO_QUORUM');
+    expect(await masters.run(follower, COPY_MS + SETTLING_MS)).to.equal('value');
+  });
+
+  it('gives up on a copy that does not end together with the leader of its group, with singleFlight', async () => {
+    const flight = singleFlight(await openAfterIdleRestarts({}, 3 * MAX_RECOVERY_WAIT_MS));
+    const calls = [1, 2].map(() => flight('key', { get: () => null, compute: () => 'value' }));
+    const results = await masters.run(Promise.allSettled(calls), MAX_RECOVERY_WAIT_MS + 1_000);
+
+    expect(results.map(({ status }) => status)).to.eql(['rejected', 'rejected']);
+  });
 
   it('spends outage_timeout only once, with singleFlight', async () => {
     const lock = await openAfterIdleRestarts({ outage_timeout: 1_000 });
