@@ -62,7 +62,7 @@ describe('The counters failed and timed_out', () => {
 
   it('count a call of the Redlock class once, however often it retries', async () => {
     await killMaster();
-    const client = new Redis({ ...addressesOf(masters)[0], lazyConnect: true });
+    const client = new Redis({ ...addressesOf(masters)[0], lazyConnect: true, retryStrategy: null });
     const redlock = new Redlock([client], {
       retryCount: 3,
       retryDelay: 50,
