@@ -47,12 +47,13 @@ export const ESM = `
 import { createRequire } from 'node:module';
 import { ${VALUES.join(', ')} } from '${NAME}';
 import * as named from '${NAME}';
-import Redlock, { ExecutionError, Lock as RedlockLock, ResourceLockedError } from '${NAME}/redlock';
+import Redlock, { ExecutionError, Lock as RedlockLock, Redlock as NamedRedlock, ResourceLockedError } from '${NAME}/redlock';
 ${CHECK_EXPORTS}${USE}${CHECK_BEHAVIOUR}${CHECK_REDLOCK_ENTRY}
 const require = createRequire(import.meta.url);
 const required = require('${NAME}');
 assert(required.RedisLock === RedisLock, 'import and require load the package twice');
 assert(required.Redlock === Redlock && require('${NAME}/redlock').default === Redlock, 'the entry points export different Redlock classes');
+assert(NamedRedlock === Redlock && require('${NAME}/redlock').Redlock === Redlock, 'Redlock is not exported by name');
 const missed = Object.keys(required).filter((name) => named[name] !== required[name]);
 assert(missed.length === 0, 'not importable by name: ' + missed.join(', '));
 `;
@@ -61,7 +62,7 @@ assert(missed.length === 0, 'not importable by name: ' + missed.join(', '));
 export const TYPESCRIPT = `
 import type { EventEmitter } from 'node:events';
 import { ${VALUES.join(', ')}, Locker, type ILock } from '${NAME}';
-import Redlock, { Lock as RedlockLock, type ExecutionResult } from '${NAME}/redlock';
+import Redlock, { Lock as RedlockLock, Redlock as NamedRedlock, type ExecutionResult } from '${NAME}/redlock';
 import { instrumentLocks } from '${NAME}/opentelemetry';
 ${USE}
 class Service extends Redlock {
@@ -69,7 +70,7 @@ class Service extends Redlock {
     return super.release(lock);
   }
 }
-export const emitter = (service: Service): EventEmitter => service;
+export const emitter = (service: Service): EventEmitter & NamedRedlock => service;
 const open: boolean = lock.isOpen();
 const plain: ILock = lock;
 const base: Lock = lock;

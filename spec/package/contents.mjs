@@ -125,12 +125,12 @@ function exportedNames(file) {
 
 /** The name `Redlock` is the only addition. Users of the fork `@sesamecare-oss/redlock` import the class by it. */
 export function checkRedlockNames(installed) {
-  const original = exportedNames(join(ROOT, 'node_modules', 'redlock', 'dist', 'index.d.ts'));
+  const expected = [...exportedNames(join(ROOT, 'node_modules', 'redlock', 'dist', 'index.d.ts')), 'Redlock'];
   for (const file of ['redlock.d.ts', 'redlock.d.mts']) {
     const names = exportedNames(join(installed, 'dist', file));
-    const missing = original.filter((name) => !names.includes(name));
+    const missing = expected.filter((name) => !names.includes(name));
     demand(missing.length === 0, `dist/${file} does not export ${missing.join(', ')}`);
-    const added = names.filter((name) => !original.includes(name) && name !== 'Redlock');
+    const added = names.filter((name) => !expected.includes(name));
     demand(added.length === 0, `dist/${file} exports ${added.join(', ')}, which redlock does not`);
   }
 }
