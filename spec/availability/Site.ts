@@ -75,7 +75,7 @@ export class Site {
     return this.paceClock();
   }
 
-  /** Gives the clients that are opened from now on a clock that stops while the machine stalls. */
+  /** Gives the clients that are opened from now on a clock that a stall stops, so that no round outlasts its limit of 2 s. */
   paceClock(): PacedClock {
     const clock = new PacedClock(() => this.pingServers());
     this.onClose(() => clock.restore());

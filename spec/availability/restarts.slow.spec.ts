@@ -7,6 +7,7 @@ for (const hasData of [true, false]) {
     moments: { 'while it is down': {}, 'as it returns': {}, afterwards: {}, 'while the next one is down': {} },
     alsoWithAclFile: !hasData,
     async setUp(site) {
+      site.paceClock();
       const [first, second] = await site.connectToMasters(3);
       return async (check) => {
         if (hasData) await first.command('SAVE');
