@@ -341,7 +341,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a status check sets up empty masters',
     file: 'lib/admission/Recovery.ts',
-    text: 'this.owner.isOnlyLooking === true &&',
+    text: 'this.owner.isOnlyLooking &&',
     replacement: 'false &&',
     spec: 'spec/command/empty-masters.slow.spec.ts',
     title: 'do not set them up while the third hangs',
