@@ -221,6 +221,21 @@ describe('A recovery', () => {
       expect(await step()).to.eql([OWN]);
     });
 
+    it('lets nobody wait for a trial copy that takes long, because it may be in vain', async () => {
+      admit(c, [PREFIX]);
+      a.state.kind = 'recovering';
+      const isRestoring: boolean[] = [];
+      copy.callsFake(async (_target, _scope, _sources, onProgress: (count: number) => void) => {
+        isRestoring.push(recovery.isRestoring(a as unknown as Master));
+        onProgress(0);
+        isRestoring.push(recovery.isRestoring(a as unknown as Master));
+        return true;
+      });
+      await step();
+
+      expect(isRestoring).to.eql([true, false]);
+    });
+
     it('makes no trial copy if our key prefix would have too few sources too', async () => {
       admit(b, [PREFIX]);
       setState(c);
