@@ -13,7 +13,7 @@ const timeout = new DOMException('The operation was aborted due to timeout', 'Ti
 const ABORTS: Readonly<Record<string, ErrorFor>> = {
   axios: (signal) => axiosError(signal),
   'axios with its fetch adapter': (signal) => axiosError(signal, 'the message of the reason'),
-  'axios with a controller that follows the signal': () => axiosError(AbortSignal.abort()),
+  'axios with a controller that follows the signal': (signal) => axiosError(AbortSignal.abort(signal.reason)),
   execa: (signal) =>
     errorWith('Command was canceled: sleep 5', { name: 'ExecaError', cause: signal.reason as unknown }),
   openai: () => errorWith('Request was aborted.'),
@@ -24,6 +24,9 @@ const FAILURES: Readonly<Record<string, ErrorFor>> = {
   'a failed clean-up': () => errorWith('The consumer has not stopped', { cause: errorWith('aborted') }),
   'a timeout of fetch': () => timeout,
   'a timeout of axios': () => axiosError(AbortSignal.abort(timeout)),
+  'an axios request that its own controller ends': () => axiosError(AbortSignal.abort()),
+  'a failed clean-up that is reported together with the abort': ({ reason }) =>
+    new AggregateError([reason, errorWith('The consumer has not stopped')], 'failed', { cause: reason }),
   'an abort whose cause is a timeout': () => errorWith('aborted', { cause: timeout }),
   'a statement that the database cancels': () => errorWith('canceling statement due to statement timeout'),
   'a transaction that the database aborts': () => errorWith('current transaction is aborted'),
