@@ -56,6 +56,14 @@ describe('redlock status between restarts', function () {
     expect(await passGate('default', { restart_guard: 2 * LONG })).to.match(/HSET \S+ \S+ 120000/);
   });
 
+  it('says how to raise a stored restart_guard to the default', async () => {
+    const advice = await passGate('default', { restart_guard: LONG / 2 });
+    const words = /HSET \S+ \S+ \d+/.exec(advice)?.[0].split(' ') ?? expect.fail('no advice');
+    for (const server of servers) await server.command(...words);
+
+    expect((await run(['status'], 'default').ended).errors).to.match(/HSET \S+ \S+ 60000/);
+  });
+
   it('leaves it to a service with the default restart_guard to warn of the stored one', async () => {
     const warnings: string[] = [];
     await locks.open({ connections: addressesOf(proxies) }, collectWarnings(warnings));
