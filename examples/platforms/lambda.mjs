@@ -8,6 +8,7 @@
  *   have succeeded, and the platform may then retry the invocation. The callback's result is in `error.result`.
  * - If this function is the only client of several masters, use a call that may wait, and not `tryAcquire` or `timeout: 0`. It can
  *   restore a restarted master only while a call is waiting.
+ * - A connection may die during a freeze. The next call replaces it, so give that call a `timeout` of a few seconds.
  * - Keep the TTL short. If the platform kills the function, other invocations wait until the lock expires.
  * - Use an `async` handler. With a callback, Lambda by default waits for an empty event loop, which the open connection prevents.
  * - Each concurrent instance of the function has its own connections, so `maxclients` must allow for your peak concurrency.
