@@ -390,7 +390,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     bug: 'a quarantine ends in place of a copy',
     file: 'lib/admission/Recovery.ts',
     text: 'return this.#copyOrFallBack(survey, plan.sources);',
-    replacement: '',
+    replacement: 'return this.#endQuarantine(survey);',
     spec: 'spec/recovery/unit/Recovery.spec.ts',
     title: 'does not end early if the copy fails',
   },
