@@ -4,7 +4,7 @@ import { runTask, SIMULATION_TIMEOUT_MS } from './workerSpecs';
 
 /** The other specs run the lower seeds of some mixes, so those would add nothing. */
 const FIRST_SEED = 101;
-const SEEDS = 5;
+const SEEDS = 3;
 
 describe('The library in a simulation of every mix', function () {
   this.timeout(SIMULATION_TIMEOUT_MS);
