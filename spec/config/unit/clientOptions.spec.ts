@@ -201,7 +201,7 @@ describe('The options of Redis clients', () => {
     expect(parseConfig(client, { natMap }).warnings.join()).to.include('natMap').and.not.to.include(PASS_THE_CLIENT);
   });
 
-  it('are rejected with the advice to pass the client, if ignoring them would weaken TLS or the login', async () => {
+  it('are rejected with the advice to pass the client, if ignoring them would weaken TLS or authentication', async () => {
     for (const settings of [
       { sentinels: [NODE], name: 'm', sentinelTLS: { ca: 'x' } },
       { ...NODE, tls: { checkServerIdentity: () => undefined } },
