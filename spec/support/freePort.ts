@@ -1,11 +1,12 @@
 import { createServer } from 'node:net';
+import mocharc from '../../.mocharc.json';
 
 const MIN_PORT = 10_000;
 const MAX_PORT = 32_000;
 const ATTEMPTS = 50;
 
-/** The maximum number of mocha workers. Each of them has a separate range of ports. */
-const PARTS = 5;
+/** Each of Mocha's workers has a separate range of ports, or one could take the port of another's killed master. */
+const PARTS = mocharc.jobs;
 
 let next: number | null = null;
 
