@@ -5,7 +5,10 @@ const MIN_PORT = 10_000;
 const MAX_PORT = 32_000;
 const ATTEMPTS = 50;
 
-/** Each of Mocha's workers has a separate range of ports, or one could take the port of another's killed master. */
+/**
+ * The number of port ranges, which is one for each Mocha worker. A spec that kills a master restarts it on the same port.
+ * If two workers shared a range, the other worker could take that port in the meantime, and the restart would fail.
+ */
 const PARTS = mocharc.jobs;
 
 let next: number | null = null;

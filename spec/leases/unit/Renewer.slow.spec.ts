@@ -1,3 +1,4 @@
+/** This test is separate from `Renewer.spec.ts` because adding 150,000 leases takes several seconds. */
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { Renewer } from '../../../lib/lease/Renewer';

@@ -1,4 +1,7 @@
-/** The sizes for which there are tens of thousands of sequences of votes. `Votes.spec.ts` has the smaller ones. */
+/**
+ * The exhaustive tests of `Votes` for the largest numbers of masters. Each tries thousands of sequences of votes, which
+ * together takes several seconds. `Votes.spec.ts` runs the same tests for fewer masters.
+ */
 import { itDecidesEveryAcquire, itDecidesEveryRelease } from './everyOrder';
 
 describe('Votes', () => {
