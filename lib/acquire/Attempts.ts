@@ -79,7 +79,7 @@ export class Attempts {
       : null;
 
     const result = await this.#runRounds(queueEntry);
-    request.compatRetries?.onAttempt(result);
+    request.waitPolicy.onAttempt?.(result);
     this.outageLimit.onAttempt(startedMs, result.kind !== 'no-quorum');
     session.observer.emit({ kind: 'attempted' });
     if (cancellation.needsDrainCheck) await cancellation.checkDrain();
@@ -110,13 +110,13 @@ export class Attempts {
       for (;;) {
         const options = { ignoredContenders: followUps.ignoredContenders, kind };
         // An orphan may be deleted between a master's refusal and the end of the round, so the list is taken first.
-        const orphans = this.#orphansOfJob();
+        const orphans = this.#orphansToDiscount();
         const result = await rounds.acquire(this.redisKeys(), ttlMs, queueEntry, options);
         if (result.kind === 'granted') return result;
         if (followUps.shouldRepeatAtOnce(result)) continue;
         const delayMs = followUps.delayAfterSplitVote(result);
         if (delayMs === null || !(await this.#deferToOtherContender(delayMs)))
-          return this.request.recipe === undefined ? result : await this.#judge(result, orphans);
+          return this.request.waitPolicy.refusalNeedsHolder ? await this.#judge(result, orphans) : result;
         followUps.restart();
       }
     } finally {
@@ -124,18 +124,18 @@ export class Attempts {
     }
   }
 
-  /** This process's orphaned locks on the keys, for each master. Null unless the call is that of a periodic job. */
-  #orphansOfJob(): Orphans | null {
-    if (this.request.recipe?.onRefused === undefined) return null;
+  /** This process's orphaned locks on the keys, for each master. Null unless the wait policy has `onRefused`. */
+  #orphansToDiscount(): Orphans | null {
+    if (this.request.waitPolicy.onRefused === undefined) return null;
     const keys = this.redisKeys();
     return this.session.masterSet.masters.map((master) => master.orphansOn(keys));
   }
 
-  /** For a recipe, a lock is busy only if it has another holder. */
+  /** Turns a refusal that shows no other holder into an attempt without a quorum. */
   async #judge(refusal: FailedAttempt, orphans: Orphans | null): Promise<FailedAttempt> {
     if (refusal.kind !== 'taken') return refusal;
     const { quorum } = this.session.masterSet;
-    const { keys, recipe } = this.request;
+    const { keys, waitPolicy } = this.request;
     if (orphans === null) return discountData(refusal, keys, quorum);
 
     // With an even number of masters, a round ends as soon as half of them have refused, which shows no holder yet.
@@ -145,7 +145,7 @@ export class Attempts {
     const failure = discountData(discountOrphans({ ...refusal, masterVotes }, orphans, quorum), keys, quorum);
     const holderIds = masterVotes.flatMap(({ vote }) => (vote?.kind === 'taken' ? [vote.holderId ?? ''] : []));
     const isSplit = !holderIds.includes('') && !hasQuorumHolder(masterVotes, quorum);
-    if (failure.kind === 'taken') recipe?.onRefused?.({ holderIds, isSplit, hasWaited: this.count > 1 });
+    if (failure.kind === 'taken') waitPolicy.onRefused?.({ holderIds, isSplit, hasWaited: this.count > 1 });
     return failure;
   }
 
@@ -196,10 +196,10 @@ export class Attempts {
     if (this.#progress.observeProgress(failure.masterVotes)) queue.lastProgressMs = performance.now();
   }
 
-  /** A recipe may wait without a limit, and would then never get to the error that says so. */
+  /** A call that waits without a limit would never get to the error which says that its key holds application data. */
   #warnIfKeyHoldsData(masterVotes: readonly MasterVote[]): void {
-    const { context, keys, recipe } = this.request;
-    if (recipe === undefined || !this.schedule.canRetry) return;
+    const { context, keys, waitPolicy } = this.request;
+    if (!waitPolicy.refusalNeedsHolder || !this.schedule.canRetry) return;
     if (!masterVotes.some(({ vote }) => vote?.kind === 'none' && vote.error.kind === 'foreign-key')) return;
     const message =
       `The lock ${quoteKeys(keys)} cannot be acquired, because its key holds data that is not a lock or never expires. ` +

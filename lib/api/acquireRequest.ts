@@ -37,7 +37,7 @@ export function buildAcquireRequest(
     leasePolicy,
     fencing: options.fencing ?? false,
     kind: kind ?? parseLockKind(context, keys, options),
-    ignoresRetries: timeoutMs === Infinity,
+    waitPolicy: timeoutMs === Infinity ? { retryOptions: { retries: -1 } } : {},
   };
 }
 
