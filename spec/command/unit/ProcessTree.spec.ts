@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { expect } from 'chai';
 import { restore, stub } from 'sinon';
 import type { RunRequest } from '../../../lib/cli/commandLine';
@@ -12,9 +13,14 @@ describe('ProcessTree', () => {
     const watchdog = { isAtTerminal: false, markerFile: 'ignore', watch: () => {} } as Partial<Watchdog> as Watchdog;
     const job = new ProcessTree(request, process.env, [], watchdog);
     const kill = stub(process, 'kill').throws(Object.assign(new Error('kill EPERM'), { code: 'EPERM' }));
-    expect(job.signalAll('SIGTERM')).to.eql([job.pid]);
+    const refused = job.signalAll('SIGTERM');
     kill.restore();
-    expect(job.signalAll('SIGTERM')).to.eql([]);
+    // The job is ended before the first assertion, so that a failure leaves no process behind.
+    const refusedLater = job.signalAll('SIGTERM');
+
+    // Without /proc, as on macOS, only the process group is signalled, and its members are unknown.
+    expect(refused).to.eql(existsSync('/proc/self') ? [job.pid] : []);
+    expect(refusedLater).to.eql([]);
     expect(await job.commandExit).to.eql({ signal: 'SIGTERM' });
   });
 });
