@@ -87,7 +87,7 @@ async function checkPackage(folder) {
     ),
   );
   await check('it is small', () => checkSize(installed, files));
-  await check('dist/ keeps the names of the sources, and maps to them', () => checkBuilt(installed, files));
+  await check('dist/ keeps the names of the sources, and has no source maps', () => checkBuilt(installed, files));
   await check('exports puts types first and points to files that exist', () => checkExports(manifest, files));
   await check('every relative link in its Markdown files leads to a packed file', () => checkLinks(links, files));
   await check('the examples import only packages and each other', () => checkExampleImports(installed, files));
@@ -96,6 +96,9 @@ async function checkPackage(folder) {
   await check('no peer dependency is needed', () => checkPeers(manifest, project));
   await check('it loads with require', () => checkRun(project, 'consumer.cjs', COMMONJS));
   await check('it loads with import, by name', () => checkRun(project, 'consumer.mjs', ESM));
+  await check('it takes a lock in memory', () =>
+    checkRun(project, 'memoryLock.mjs', readFileSync(join(ROOT, 'spec', 'package', 'memoryLock.mjs'), 'utf8')),
+  );
   await check('it installs the command redlock', () =>
     demand(run(project, join('node_modules', '.bin', 'redlock'), '--help').startsWith('redlock run KEY'), 'no usage'),
   );

@@ -1,6 +1,5 @@
 /** Checks the files in the tarball, and its package.json. */
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { SourceMap } from 'node:module';
 import { join, posix, relative, sep } from 'node:path';
 import ts from 'typescript';
 import { demand } from './demand.mjs';
@@ -18,7 +17,7 @@ const RENAMED =
 /** Installing the package, and packing it into a serverless function, take longer with every file. */
 const MAX_FILES = 99;
 /** For an application with one Redis server, the size is the main argument against this package. npm counts 1 MB as 10^6 bytes. */
-const MAX_UNPACKED_BYTES = 2_500_000;
+const MAX_UNPACKED_BYTES = 1_700_000;
 const NEVER_DECLARED = ['redlock', 'ioredis', '@opentelemetry'];
 
 function filesBelow(folder) {
@@ -61,19 +60,17 @@ export function checkExampleImports(installed, files) {
   }
 }
 
-/** A stack trace must name each function as the sources do, and a source map must lead to the line that defines it. */
+/** A stack trace must name each function as the sources do. A source map would refer to files that the package lacks. */
 export function checkBuilt(installed, files) {
   const read = (file) => readFileSync(join(installed, file), 'utf8');
   const built = files.filter((file) => /^dist\/.*\.(js|d\.ts)$/.test(file));
   const renamed = built.flatMap((file) => [...read(file).matchAll(RENAMED)].map(([, name]) => name));
   demand(renamed.length === 0, `the bundler renamed ${renamed.join(', ')}; give each a name that is unique in lib/`);
 
-  const code = read('dist/chunks/library.js').split('\n');
-  const line = code.findIndex((text) => text.startsWith('class RedisLock '));
-  const payload = JSON.parse(read('dist/chunks/library.js.map'));
-  const { originalSource, originalLine } = new SourceMap(payload).findEntry(line, 0);
-  const original = readFileSync(join(ROOT, 'dist', 'chunks', originalSource), 'utf8').split('\n')[originalLine];
-  demand(original?.startsWith('export class RedisLock ') === true, `the source map leads to '${original}'`);
+  const mapped = files.filter(
+    (file) => file.endsWith('.map') || (built.includes(file) && read(file).includes('sourceMappingURL')),
+  );
+  demand(mapped.length === 0, `the tarball contains or refers to source maps: ${mapped.join(', ')}`);
 }
 
 export function checkExports(manifest, files) {
