@@ -28,7 +28,7 @@ export class SentinelServer {
     // only the port.
     const [config, binary] = [join(folder, 'sentinel.conf'), join(folder, 'sentinel')];
     writeFileSync(config, ['bind 127.0.0.1', ...groups.flatMap(settingsFor), ...lines, ''].join('\n'));
-    const exec = `exec ${await serverBinary()} ${config} --port "$2" --sentinel`;
+    const exec = `exec "${await serverBinary()}" "${config}" --port "$2" --sentinel`;
     writeFileSync(binary, `#!/bin/sh\n${exec}\n`, { mode: 0o755 });
     return new SentinelServer(folder, await RedisServer.start({ binary }));
   }
