@@ -1,8 +1,10 @@
 # Seven independent masters for the tests. There are two ways to use them:
 #
-# - `npm test` uses them on a host without redis-server. The specs control the services through the docker-compose
-#   package. They choose their own project name, and pass free ports in MASTER_n_PORT and arguments in MASTER_n_ARGS.
-# - `docker compose -f docker/docker-compose.test.yml run --rm tests` runs the specs themselves in a container.
+# - The demo, the benchmark and single spec files use them on a host that has no redis-server and cannot download one. They
+#   control the services through the docker-compose package, choose their own project name, and pass free ports in
+#   MASTER_n_PORT and arguments in MASTER_n_ARGS.
+# - `docker compose -f docker/docker-compose.test.yml run --rm tests` runs `npm test` itself in a container. That command
+#   downloads a redis-server there, for the specs that need a process of their own.
 #
 # The masters persist nothing unless MASTER_n_ARGS enables it. Persisted data goes to the image's anonymous volume, and
 # lasts until the container is removed.

@@ -4,7 +4,6 @@ import { readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sendCommand } from '../../spec/support/MasterConnection';
-import { findServerBinary } from '../../spec/support/serverBinary';
 import { PATIENT_MS, until } from '../../spec/support/until';
 import { nowMs } from '../clock';
 import { WorkerLog } from '../WorkerLog';
@@ -22,6 +21,8 @@ export interface Run {
   readonly folder: string;
   /** The path of client.ts, bundled. */
   readonly clientProgram: string;
+  /** The path of redis-server. It may have to be downloaded, which is impossible inside the namespaces. */
+  readonly server: string;
   /** The network namespace of the parent process. */
   readonly outerNetwork: string;
 }
@@ -40,7 +41,7 @@ async function main(run: Run): Promise<void> {
   }
   const scenario: Scenario = SCENARIOS[run.scenario];
   const hosts = createHosts(scenario, run.folder);
-  await Promise.all(hosts.masters.map((host) => startMaster(host, run.folder)));
+  await Promise.all(hosts.masters.map((host) => startMaster(host, run)));
   await Promise.all(hosts.clients.map((host, index) => startClient(host, index, hosts.masters, run)));
 
   const log = new WorkerLog<Period>(faultLog(run.folder));
@@ -64,9 +65,9 @@ function createHosts({ masters: count, roundTripMs }: Scenario, folder: string):
 }
 
 /** Starts a master without persistence, and waits until it responds. */
-async function startMaster(host: Host, folder: string): Promise<void> {
+async function startMaster(host: Host, { server, folder }: Run): Promise<void> {
   const args = ['--bind', host.address, '--protected-mode', 'no', '--dir', folder, '--save', ''];
-  host.start(findServerBinary() ?? 'redis-server', args);
+  host.start(server, args);
   const ping = () => sendCommand({ host: host.address, port: REDIS_PORT }, ['PING']);
   await until(async () => (await ping()) === 'PONG', `${host.name} responds`, PATIENT_MS);
 }

@@ -10,6 +10,7 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { serverBinary } from '../../spec/support/masterSource';
 import { onProcessExit } from '../../spec/support/onProcessExit';
 import { removeFolder } from '../../spec/support/removeFolder';
 import { bundle } from '../../spec/support/typescript';
@@ -57,6 +58,7 @@ async function compare({ scenario, logs }: NetworkOptions): Promise<number> {
     scenario,
     folder,
     clientProgram: bundle(join(__dirname, 'client.ts')),
+    server: await serverBinary(),
     outerNetwork: readlinkSync('/proc/self/ns/net'),
   });
   const isClean = hasFinished && evaluate(folder);

@@ -1,6 +1,5 @@
 /** Checks that a machine can run a network scenario, so that an unsuitable one gets an explanation at the start. */
 import { spawnSync } from 'node:child_process';
-import { findServerBinary } from '../../spec/support/serverBinary';
 import type { Scenario } from './scenarios';
 
 export interface Machine {
@@ -10,9 +9,8 @@ export interface Machine {
   canCreateNamespaces(): boolean;
 }
 
-/** The programs that every scenario runs, with their Debian packages. */
+/** The programs that every scenario runs besides Redis, with their Debian packages. */
 const PROGRAMS = {
-  'redis-server': 'redis-server',
   unshare: 'util-linux',
   nsenter: 'util-linux',
   ip: 'iproute2',
@@ -46,8 +44,7 @@ export function thisMachine(): Machine {
   return {
     platform: process.platform,
     isRoot: process.getuid?.() === 0,
-    has: (program) =>
-      program === 'redis-server' ? findServerBinary() !== null : succeeds('sh', '-c', 'command -v "$0"', program),
+    has: (program) => succeeds('sh', '-c', 'command -v "$0"', program),
     canCreateNamespaces: () => succeeds('unshare', '--net', '--mount', 'ip', 'link', 'set', 'lo', 'up'),
   };
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { RedisServer } from '../support/RedisServer';
 import { describeReconnection } from './reconnections';
-import { redisCli } from './redisCli';
+import { redisCli } from '../support/redisCli';
 import { MASTER_COUNTS } from './table';
 
 /** The first backup gives a server a new replication id, as a failover would. */

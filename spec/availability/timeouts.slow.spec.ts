@@ -3,7 +3,7 @@ import { nextTick } from '../support/fakeTimers';
 import { PATIENT_MS, until } from '../support/until';
 import { hostAt } from './Client';
 import { PASSAGES } from './passages';
-import { redisCli } from './redisCli';
+import { redisCli } from '../support/redisCli';
 import { IDLE_MS, NODE_TIMEOUT_MS } from './Site';
 import { CHANGING, describeRow, MASTER_COUNTS } from './table';
 

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import { addressesOf, LONG, setForeignLock, useLocks, useMasters, useProxies } from '../support/locks';
 import { blockEventLoop } from '../support/block';
+import { startServers } from '../support/masters';
 import { until } from '../support/until';
 
 /** Runs pending promise callbacks without yielding to the event loop. */
@@ -11,7 +12,7 @@ async function flushMicrotasks(): Promise<void> {
 
 describe('A process whose event loop is blocked', () => {
   const locks = useLocks();
-  const masters = useMasters(3);
+  const masters = useMasters(3, startServers);
   const proxies = useProxies(masters);
   const errorsOf = (lock: RedisLock): readonly unknown[] => lock.getStatus().masters.map(({ lastError }) => lastError);
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import { addressesOf, existsOnAll, useLocks } from '../support/locks';
 import type { Master } from '../support/Master';
-import { startMasters } from '../support/masters';
+import { startServers } from '../support/masters';
 import { until } from '../support/until';
 
 const TTL_MS = 60_000;
@@ -11,7 +11,7 @@ describe('A master that restarts with its data and is out of memory', () => {
   const locks = useLocks();
   let masters: readonly Master[] = [];
   before('start masters that are out of memory after every restart', async () => {
-    masters = await startMasters(3, { args: ['--maxmemory', '1'] });
+    masters = await startServers(3, { args: ['--maxmemory', '1'] });
     await Promise.all(masters.map((master) => master.command('CONFIG', 'SET', 'maxmemory', 0)));
   });
   after('stop the masters', () => Promise.all(masters.map((master) => master.stop())));

@@ -1,7 +1,7 @@
 /**
  * `npm run check:servers`: runs the contract and the server cases against several servers, and prints a table.
  *
- * Each argument is either a Debian release, whose servers are checked in addition to the one on the PATH, or the path
+ * Each argument is either a Debian release, whose servers are checked in addition to the one that the specs use, or the path
  * of a server binary.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -9,10 +9,10 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { aclTextFor } from '../examples/aclFile';
+import { serverBinary } from '../support/masterSource';
 import { onProcessExit } from '../support/onProcessExit';
 import { RedisServer } from '../support/RedisServer';
 import { removeFolder } from '../support/removeFolder';
-import { findServerBinary } from '../support/serverBinary';
 import { followContract } from './followContract';
 import { CASES } from './serverCases';
 
@@ -105,9 +105,7 @@ async function checkServers(requested: readonly string[]): Promise<void> {
   onProcessExit(() => removeFolder(folder));
   const isFile = (argument: string): boolean => argument.includes('/');
   const releases = requested.length === 0 ? RELEASES : requested.filter((argument) => !isFile(argument));
-  const local = requested.some(isFile)
-    ? requested.filter(isFile)
-    : [findServerBinary()].filter((binary) => binary !== null);
+  const local = requested.some(isFile) ? requested.filter(isFile) : [await serverBinary()];
   const binaries = [...local, ...(releases.length > 0 ? getServers(folder, releases) : [])];
   const pending = [...new Map(binaries.map((binary) => [nameOf(binary), binary])).values()];
   const rows: Row[] = [];
@@ -115,7 +113,6 @@ async function checkServers(requested: readonly string[]): Promise<void> {
     for (let binary = pending.shift(); binary !== undefined; binary = pending.shift()) rows.push(await check(binary));
   };
   await Promise.all(Array.from({ length: CONCURRENCY }, checkPending));
-  if (rows.length === 0) throw new Error('there is no server to check');
   print(rows.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true })));
   if (rows.some(({ failures }) => failures.length > 0)) process.exitCode = 1;
 }

@@ -1,11 +1,11 @@
-import { installServer } from './installServer';
 import { ComposeMaster } from './ComposeMaster';
 import { findServerBinary } from './serverBinary';
+import { unpackServer } from './unpackServer';
 
 /** Where the masters for this test run come from. */
 export type MasterSource =
   | { readonly kind: 'given'; readonly uris: readonly string[] }
-  | { readonly kind: 'process'; readonly binary: string }
+  | { readonly kind: 'process' }
   | { readonly kind: 'compose' };
 
 /** The checks for each source, in order. */
@@ -14,59 +14,57 @@ export interface SourceProbes {
   givenMasters(): string | undefined;
   /** The path of a server on the PATH; null if there is none. */
   findServer(): string | null;
+  /** Unpacks a server inside the project and returns its path; null on a system other than Debian or Ubuntu. */
+  unpackServer(): Promise<string | null>;
   /** Whether Docker Compose and its engine are available. */
   composeAnswers(): Promise<boolean>;
-  /**
-   * Installs a server and returns its path; null on a system other than Debian or Ubuntu, or without the right to
-   * install.
-   */
-  installServer(): Promise<string | null>;
 }
 
-/** The error when no source of masters is available. */
+/** The error when this machine has no server binary, and none can be unpacked. */
 export class NoMastersError extends Error {
   readonly code = 'NO_MASTERS';
 
+  /** @param cause the error of a failed download */
   constructor(cause?: unknown) {
     super(
-      'No Redis masters to test against. Any one of these four gives some: ' +
-        '(1) REDIS_MASTERS=redis://host:port,... with masters whose data may be erased; ' +
-        '(2) redis-server or valkey-server on the PATH; ' +
-        '(3) Docker Compose with an engine that answers; ' +
-        '(4) Debian or Ubuntu as root or with sudo without a password, where redis-server is then installed by apt-get.',
+      `This command needs redis-server or valkey-server on the PATH${cause === undefined ? '' : ', and apt-get could not download one'}. ` +
+        'Install either with your package manager, such as "brew install redis" on macOS. On Windows, use WSL.',
       { cause },
     );
   }
 }
 
 /**
- * Chooses the first available source: given masters, a server on this machine, containers, or a server to install.
+ * Chooses the first available source: given masters, a server binary, or containers. A binary comes before containers,
+ * because many specs need one anyway, and a process starts and dies much sooner than a container.
  *
- * @throws NoMastersError when there is none; its cause is the error of a failed installation
+ * @throws NoMastersError when there is none
  */
 export async function chooseMasterSource(probes: SourceProbes = machine): Promise<MasterSource> {
   const uris = (probes.givenMasters() ?? '').split(/[\s,]+/).filter((uri) => uri !== '');
   if (uris.length > 0) return { kind: 'given', uris };
-  const binary = probes.findServer();
-  if (binary !== null) return { kind: 'process', binary };
-  if (await probes.composeAnswers()) return { kind: 'compose' };
-  return { kind: 'process', binary: await installed(probes) };
-}
-
-/** The path of a server, for specs that need a process: the one on the PATH, or an installed one. */
-export async function serverBinary(
-  probes: Pick<SourceProbes, 'findServer' | 'installServer'> = machine,
-): Promise<string> {
-  return probes.findServer() ?? (await installed(probes));
-}
-
-async function installed(probes: Pick<SourceProbes, 'installServer'>): Promise<string> {
-  let binary: string | null;
   try {
-    binary = await probes.installServer();
+    await serverBinary(probes);
+    return { kind: 'process' };
   } catch (error) {
-    throw new NoMastersError(error);
+    if (await probes.composeAnswers()) return { kind: 'compose' };
+    throw error;
   }
+}
+
+/**
+ * The path of a server: the one on the PATH, or else one that is unpacked inside the project.
+ *
+ * @throws NoMastersError when there is neither
+ */
+export async function serverBinary(
+  probes: Pick<SourceProbes, 'findServer' | 'unpackServer'> = machine,
+): Promise<string> {
+  const binary =
+    probes.findServer() ??
+    (await probes.unpackServer().catch((error: unknown) => {
+      throw new NoMastersError(error);
+    }));
   if (binary === null) throw new NoMastersError();
   return binary;
 }
@@ -74,6 +72,6 @@ async function installed(probes: Pick<SourceProbes, 'installServer'>): Promise<s
 const machine: SourceProbes = {
   givenMasters: () => process.env['REDIS_MASTERS'],
   findServer: findServerBinary,
+  unpackServer,
   composeAnswers: () => ComposeMaster.isAvailable(),
-  installServer,
 };

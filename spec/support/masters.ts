@@ -15,8 +15,8 @@ export function useMemory(isOn: boolean): void {
 let chosen: Promise<MasterSource> | undefined;
 
 /**
- * Starts `count` independent masters from the first available source: REDIS_MASTERS, a server on the PATH, Docker
- * Compose, or an installation with apt-get. Each process chooses its source once. The caller has to stop the masters.
+ * Starts `count` independent masters from the first available source: REDIS_MASTERS, a server on the PATH, one that
+ * apt-get downloads, or Docker Compose. Each process chooses its source once. The caller has to stop the masters.
  *
  * @throws NoMastersError when there is no source
  */
@@ -33,14 +33,18 @@ export async function startMasters(count: number, options: MasterOptions = {}): 
       }
       return ExternalMaster.startSet(source.uris, count, options);
     case 'process':
-      return startServers(source.binary, count, options);
+      return startServers(count, options);
     case 'compose':
       return ComposeMaster.startSet(count, options);
   }
 }
 
-async function startServers(binary: string, count: number, options: MasterOptions): Promise<readonly Master[]> {
-  const starts = Array.from({ length: count }, () => RedisServer.start({ ...options, binary }));
+/**
+ * Starts masters as processes, even if REDIS_MASTERS is set. A spec needs this if it blocks the event loop or really restarts a
+ * master, because the masters of REDIS_MASTERS are reached through a proxy in this process, and cannot be restarted.
+ */
+export async function startServers(count: number, options: MasterOptions = {}): Promise<readonly Master[]> {
+  const starts = Array.from({ length: count }, () => RedisServer.start(options));
   const settled = await Promise.allSettled(starts);
   const failed = settled.find((start) => start.status === 'rejected');
   if (!failed) return Promise.all(starts);

@@ -67,7 +67,9 @@ for (const size of [1, 3, 5]) {
         await promptly(next, 'the next caller has the lock');
         await released;
 
-        expect(writes.reduce((sum, { callCount }) => sum + callCount, 0)).to.equal(size);
+        // The masters of REDIS_MASTERS are behind proxies in this process, whose own writes must not count.
+        const ports = writes.flatMap(({ thisValues }) => (thisValues as Socket[]).map(({ remotePort }) => remotePort));
+        expect(ports.filter((port) => masters.some((master) => master.port === port))).to.have.length(size);
       });
     }
 

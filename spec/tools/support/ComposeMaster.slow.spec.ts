@@ -12,8 +12,8 @@ import { PATIENT_MS, until } from '../../support/until';
 const run = promisify(execFile);
 const FIXTURES = join(__dirname, 'fixtures');
 
-// Not every machine has a Docker engine, so a script on the PATH stands in for `docker`. The selection of the master
-// source, the docker-compose package and the commands that it runs are real.
+// Not every machine has a Docker engine, so a script on the PATH stands in for `docker`. The docker-compose package and
+// the commands that it runs are real.
 describe('ComposeMaster', function () {
   // The package waits half a second after each command.
   this.timeout(300_000);
@@ -28,7 +28,7 @@ describe('ComposeMaster', function () {
     folder = mkdtempSync(join(tmpdir(), 'fake-docker-'));
     copyFileSync(join(FIXTURES, 'docker.sh'), join(folder, 'docker'));
     chmodSync(join(folder, 'docker'), 0o755);
-    // Only the fake `docker` can find redis-server. The process under test cannot, so it falls back to Compose.
+    // The fake `docker` looks for this name, whichever server the machine has.
     const hidden = mkdtempSync(join(folder, 'bin-'));
     symlinkSync(server, join(hidden, 'redis-server'));
     const env = {

@@ -6,18 +6,18 @@ describe('chooseMasterSource', () => {
 
   /** A machine with only the given sources. It records what it is asked. */
   function machine(
-    has: Partial<Record<'given' | 'onPath' | 'installable', string>> & { compose?: boolean },
+    has: Partial<Record<'given' | 'onPath' | 'unpacked', string>> & { compose?: boolean },
   ): SourceProbes {
     asked = [];
     return {
       givenMasters: () => (asked.push('given'), has.given),
       findServer: () => (asked.push('path'), has.onPath ?? null),
+      unpackServer: async () => (asked.push('unpack'), has.unpacked ?? null),
       composeAnswers: async () => (asked.push('compose'), has.compose ?? false),
-      installServer: async () => (asked.push('install'), has.installable ?? null),
     };
   }
 
-  const everything = { given: 'redis://a:1', onPath: '/bin/redis-server', compose: true, installable: '/new' };
+  const everything = { given: 'redis://a:1', onPath: '/bin/redis-server', compose: true, unpacked: '/new' };
 
   it('uses the masters of REDIS_MASTERS first', async () => {
     expect(await chooseMasterSource(machine(everything))).to.eql({ kind: 'given', uris: ['redis://a:1'] });
@@ -34,44 +34,44 @@ describe('chooseMasterSource', () => {
   for (const given of [undefined, '', ' , ']) {
     it(`uses a server on the PATH when REDIS_MASTERS is ${JSON.stringify(given)}`, async () => {
       const probes = { ...machine(everything), givenMasters: () => (asked.push('given'), given) };
-      expect(await chooseMasterSource(probes)).to.eql({ kind: 'process', binary: '/bin/redis-server' });
+      expect(await chooseMasterSource(probes)).to.eql({ kind: 'process' });
       expect(asked).to.eql(['given', 'path']);
     });
   }
 
-  it('uses Docker Compose as the third choice', async () => {
-    expect(await chooseMasterSource(machine({ compose: true, installable: '/new' }))).to.eql({ kind: 'compose' });
-    expect(asked).to.eql(['given', 'path', 'compose']);
+  it('unpacks a server rather than use Docker Compose', async () => {
+    expect(await chooseMasterSource(machine({ compose: true, unpacked: '/new' }))).to.eql({ kind: 'process' });
+    expect(asked).to.eql(['given', 'path', 'unpack']);
   });
 
-  it('installs a server as the last choice', async () => {
-    expect(await chooseMasterSource(machine({ installable: '/new' }))).to.eql({ kind: 'process', binary: '/new' });
-    expect(asked).to.eql(['given', 'path', 'compose', 'install']);
+  it('uses Docker Compose on another system, or if the download fails', async () => {
+    const offline = { ...machine({ compose: true }), unpackServer: () => Promise.reject(new Error('no network')) };
+    expect(await chooseMasterSource(machine({ compose: true }))).to.eql({ kind: 'compose' });
+    expect(await chooseMasterSource(offline)).to.eql({ kind: 'compose' });
   });
 
-  it('names the four choices in its error when none is possible', async () => {
+  it('says what to install when there is no source', async () => {
     const error = await failure(chooseMasterSource(machine({})));
     expect(error.code).to.equal('NO_MASTERS');
-    for (const choice of [/REDIS_MASTERS/, /redis-server or valkey-server on the PATH/, /Docker Compose/, /apt-get/]) {
-      expect(error.message).to.match(choice);
-    }
+    expect(error.message).to.include('redis-server or valkey-server').and.not.to.include('apt-get');
   });
 
-  it('has the error of a failed installation as the cause of its error', async () => {
+  it('has the error of a failed download as the cause of its error', async () => {
     const cause = new Error('no network');
-    const error = await failure(chooseMasterSource({ ...machine({}), installServer: () => Promise.reject(cause) }));
+    const error = await failure(chooseMasterSource({ ...machine({}), unpackServer: () => Promise.reject(cause) }));
     expect(error.code).to.equal('NO_MASTERS');
+    expect(error.message).to.include('apt-get');
     expect(error.cause).to.equal(cause);
   });
 });
 
 describe('serverBinary', () => {
-  const installServer = async () => '/new';
+  const unpackServer = async () => '/new';
 
-  it('returns the server on the PATH, or installs one, or throws NO_MASTERS', async () => {
-    expect(await serverBinary({ findServer: () => '/old', installServer })).to.equal('/old');
-    expect(await serverBinary({ findServer: () => null, installServer })).to.equal('/new');
-    const nowhere = { findServer: () => null, installServer: async () => null };
+  it('returns the server on the PATH, or unpacks one, or throws NO_MASTERS', async () => {
+    expect(await serverBinary({ findServer: () => '/old', unpackServer })).to.equal('/old');
+    expect(await serverBinary({ findServer: () => null, unpackServer })).to.equal('/new');
+    const nowhere = { findServer: () => null, unpackServer: async () => null };
     expect((await failure(serverBinary(nowhere))).code).to.equal('NO_MASTERS');
   });
 });
