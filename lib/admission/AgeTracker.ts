@@ -1,6 +1,6 @@
 /**
- * Measures the ages of the things in one master's guard record: its incarnation, the memberships' waits for it, its
- * heartbeats and the copy claim.
+ * Measures the ages of the things in one master's guard record: its incarnation, its tenure in each membership that has
+ * not admitted it yet, the heartbeats, and the claim of the process that is copying locks to it.
  *
  * Quarantines and other waits end by these ages, and a wait that ends too early is unsafe. The clocks of different
  * hosts cannot be compared, so the tracker keeps a lower bound on each age. The bound grows with this process's
@@ -97,9 +97,9 @@ export class AgeTracker {
   #masterTimeOf(key: string, state: GuardState, claim: string): number | undefined {
     if (key === claim) return decodeClaim(claim)?.masterClockMs;
     if (key === state.incarnation) {
-      // The start time is final only from the first heartbeat on (see `startTimeToStoreMs` in `heartbeat.ts`). It is
-      // used just once, so that this process ignores a later jump of that clock. A process that starts after the jump
-      // cannot.
+      // The start time is provisional until the first heartbeat, which also creates `vectors` (see `startTimeToStoreMs`
+      // in `heartbeat.ts`). We use it only in our first reading of the incarnation, so that a later forward jump of the
+      // master's clock cannot shorten our quarantine. A process that starts after such a jump has no such protection.
       return state.vectors === undefined || this.#observations.has(key) ? undefined : state.startedAtMs;
     }
     const join = Object.entries(state.joinedAtMs ?? {}).find(([id]) => joinItem(state, id) === key);
@@ -144,7 +144,10 @@ function collectStoredAges(state: GuardState, claim: string): ReadonlyMap<string
   return storedAges;
 }
 
-/** The time of the entry's last heartbeat on the master's clock; undefined if that heartbeat has no receipt. */
+/**
+ * The time of the entry's last heartbeat on the master's clock, which the writer stores beside it as a receipt. It is
+ * undefined if an older release wrote that heartbeat, because the receipt is then missing or belongs to an earlier one.
+ */
 export function receiptTimeMs({ heartbeatReceipt: receipt, lastHeartbeat }: MembershipEntry): number | undefined {
   return receipt.heartbeatUptimeMs === lastHeartbeat.uptimeMs ? receipt.masterClockMs : undefined;
 }

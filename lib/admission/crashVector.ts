@@ -19,7 +19,11 @@ export function incarnationOf(ballot: Ballot | undefined): Incarnation | undefin
   return ballot?.slice(BALLOT_DIGITS);
 }
 
-/** Whether a heartbeat under this id has given the incarnation a ballot, for any master. */
+/**
+ * Whether the incarnation has a ballot in the server's own vector for this membership, which it gets with its first
+ * heartbeat. The ballots of all master ids count, because the server may have stood for A before B's address moved to
+ * it.
+ */
 export function hasBallot({ incarnation, vectors }: GuardState, membershipId: string): boolean {
   return Object.values(vectors?.[membershipId] ?? {}).some((ballot) => incarnationOf(ballot) === incarnation);
 }

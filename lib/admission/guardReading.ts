@@ -106,8 +106,10 @@ export function toMasterView(reading: GuardReading, context: ViewContext): Maste
 }
 
 /**
- * A master that has a ballot and no longer waits for its admission has been admitted. It gets a ballot under the
- * prefix-scoped id only together with the locks of that prefix.
+ * Whether the incarnation has been admitted for our membership, even if that entry has expired since. The first
+ * heartbeat stores a ballot and `joinedAtMs`, and the admission removes `joinedAtMs`, so a ballot without it shows an
+ * admission. Under the prefix-scoped id, the ballot alone is enough, because it is first written when the master has
+ * the locks of that prefix.
  *
  * Earlier releases do not store that a master is waiting. So a master whose entry is not admitted counts as waiting until
  * that entry expires, or until its incarnation is older than the guard.
@@ -120,8 +122,8 @@ function hasServed(state: GuardState, { id, prefixScopedId }: Membership, hasOut
 }
 
 /**
- * A lower bound on the time for which this incarnation has stood for its master in our membership. A quarantine and the
- * copy delay count from the start of that time.
+ * A lower bound on the time for which this incarnation has stood for its master in our membership. A quarantine counts
+ * from the start of that time, and so does the delay before we copy the locks of other memberships.
  *
  * The age of the incarnation would not do. If a master's name moves to a server that others have used for days, that
  * server has an old incarnation, and yet lacks the locks that the previous server granted a moment ago.

@@ -57,11 +57,14 @@ export function isHeartbeatDue(state: GuardState, heartbeat: Heartbeat, lastHear
   const lacksAges = !isRecorded(state.incarnationAge) || !isRecorded(entry.activeFor);
   // The entry expires by the guard that is stored in it, so a longer one must get there at once.
   const hasOtherGuard = entry.guardMs !== settings.guardMs;
-  // This is also true if the time is about to be added or removed.
+  // The other processes remove `durableAtMs` when it gets old, so a process with `options.durable` must keep it fresh.
+  // A missing value counts as 0, so that adding or removing the field makes a heartbeat due too.
   const isDurableOutdated = Math.abs((durableAtMs ?? 0) - (state.durableAtMs ?? 0)) >= intervalMs;
   // This is what reveals a failover later.
   const hasFirstReplica = hasReplicas && !state.hadReplicas;
-  // Until this is stored, a process that starts now could bootstrap the membership while locks are held.
+  // If all masters have lost their data, only the running processes know that the membership was active. Until one of
+  // them stores that, a process that starts now could take the masters for new ones, and bootstrap while locks are
+  // held.
   const hasFirstSighting = settings.wasSeenActive === true && entry.wasSeenActive !== true;
   const hasNews = lacksAges || hasOtherGuard || isDurableOutdated || hasFirstReplica || hasFirstSighting;
   return hasNews || hasNewBallot(state, heartbeat);
@@ -112,9 +115,13 @@ export function withHeartbeat(state: GuardState, heartbeat: Heartbeat, change: E
 }
 
 /**
- * An incarnation joins a membership with the heartbeat that gives it its ballot, and the time stays until the admission.
- * It is stored even if the writer knows of no previous server, because the writer may be unable to reach the masters that
- * know of one. An admission for one key prefix keeps it for the processes with other prefixes.
+ * `joinedAtMs` is the start of the tenure, from which a quarantine counts. The heartbeat that gives an incarnation its
+ * ballot stores it, and the admission for all keys removes it. An admission for one key prefix leaves it in place,
+ * because the processes with other prefixes are still waiting.
+ *
+ * Without it, the quarantine would count from the start of the incarnation, which is too early if this server has
+ * replaced another. The writer may be unable to reach the masters that know of a previous server, so it always stores
+ * the time.
  */
 function joinTimesToStore(state: GuardState, heartbeat: Heartbeat, entry: MembershipEntry): GuardState['joinedAtMs'] {
   const { entryId, masterClockMs } = heartbeat;

@@ -46,8 +46,9 @@ export function isBehindPeers(
 
 /**
  * The memberships that a master has served in its incarnation, and that share at least half of their masters with ours.
- * Any other is an unrelated service, as in `findOverlapping`. A master that has the vector counts as a member too,
- * because the other processes may have reached it under another address.
+ * Any other is an unrelated service, as in `findOverlapping`. The keys of a membership's crash vector show its members.
+ * One of our masters that stores a vector for that membership counts as its member too, because its processes may have
+ * reached the master under another address, and so listed it under another id.
  */
 function historyOf({ members }: Membership, { guardState }: MasterView, views: readonly MasterView[]): MembershipId[] {
   return Object.entries(guardState.vectors ?? {}).flatMap(([id, vector]) => {

@@ -100,8 +100,9 @@ function revokeEntry(entry: MembershipEntry): MembershipEntry {
 }
 
 /**
- * Whether the server may have replaced another one, which could still be running. Our own membership is protected from
- * that one by the crash vector. This only concerns `options.durable`, idle restarts, and the locks of other memberships.
+ * Whether the server may have replaced another one, which could still be running. If so, we do not trust it to have
+ * kept its data, despite `options.durable` or an append-only file, and our copy cannot stand in for that of another
+ * membership (`coversOverlapping`). Our own crash vector supersedes the previous server whatever this function returns.
  */
 function mayBePromoted(previous: GuardState, server: ServerInfo): boolean {
   const reportsNewPromotion = server.promotedFrom !== '' && server.promotedFrom !== previous.promotedFrom;
