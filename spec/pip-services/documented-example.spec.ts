@@ -55,6 +55,14 @@ describe('The documented example', () => {
     }
   });
 
+  it('locks if fromTuples is given one list, as on the page of Pip.Services', async () => {
+    const lock = locks.create(ConfigParams.fromTuples(['host', 'localhost', 'port', port]));
+    await lock.open('123');
+    await lock.acquire('123', 'key1');
+
+    expect(await masters[0]?.command('EXISTS', 'key1')).to.equal(1);
+  });
+
   for (const [title, context, traceId] of CONTEXTS) {
     it(`accepts ${title} as the context of every method`, async () => {
       const lock = locks.create({ host: 'localhost', port });

@@ -20,6 +20,18 @@ describe('ConfigParams', () => {
     ]);
   });
 
+  it('takes a list for its tuples only if that is the only argument', () => {
+    expect(entriesOf(ConfigParams.fromTuples(['host', 'localhost']))).to.deep.equal([['host', 'localhost']]);
+    expect(entriesOf(ConfigParams.fromTuples(['host'], 'localhost'))).to.deep.equal([['host', 'localhost']]);
+    expect(entriesOf(ConfigParams.fromTuples('host'))).to.deep.equal([]);
+  });
+
+  it('checks the values in a list of tuples', () => {
+    expect(() => ConfigParams.fromTuples(['password', Promise.resolve('secret')]))
+      .to.throw()
+      .with.property('code', 'BAD_CONNECTION');
+  });
+
   it('flattens nested objects and arrays', () => {
     const config = ConfigParams.fromValue({ options: { ttl: 5 }, connections: [{ host: 'a' }, { host: 'b' }] });
     expect(config).to.be.instanceOf(ConfigParams);
