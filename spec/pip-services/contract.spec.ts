@@ -28,7 +28,7 @@ describeOnMasters('A lock', (fixture) => {
     }
   });
 
-  it('can be released twice, or without being held, with no effect on other holders', async () => {
+  it('can be released twice, or without being held, with no effect on other instances', async () => {
     const [first, second] = [await open(), await open()];
     await first.acquireLock('123', 'key', LONG);
     await first.releaseLock('123', 'key');
@@ -39,6 +39,25 @@ describeOnMasters('A lock', (fixture) => {
 
     expect(await first.tryAcquireLock('123', 'key', LONG)).to.equal(false);
     expect(second.getStatus().held).to.equal(1);
+  });
+
+  it('is released by any caller of its instance, even one whose acquire has failed', async () => {
+    const [shared, other] = [await open(), await open()];
+    await shared.acquireLock('holder', 'key', LONG);
+    await thrownBy(shared.acquireLock('loser', 'key', LONG, 0), ConflictException, 'LOCK_TIMEOUT');
+    await shared.releaseLock('loser', 'key');
+
+    await until(() => other.tryAcquireLock('123', 'key', LONG), 'the key is free');
+  });
+
+  it('is taken from the next holder in the same instance by a second release', async () => {
+    const [shared, other] = [await open(), await open()];
+    await shared.acquireLock('first', 'key', LONG);
+    await shared.releaseLock('first', 'key');
+    await shared.acquireLock('next', 'key', LONG, LONG);
+    await shared.releaseLock('first', 'key');
+
+    await until(() => other.tryAcquireLock('123', 'key', LONG), 'the key is free');
   });
 
   it('is granted to a waiter after its release', async () => {

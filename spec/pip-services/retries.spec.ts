@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { ConflictException, ConnectionException, InvalidStateException } from 'pip-services4-commons-node';
 import { createSandbox, type SinonStub } from 'sinon';
+import { RetrySchedule } from '../../lib/acquire/RetrySchedule';
 import { Rounds } from '../../lib/quorum/Rounds';
 import type { RedisLock } from '../../lib';
 import type { Master } from '../support/Master';
@@ -152,6 +153,28 @@ describe('The retries of a lock', () => {
       expect(cut.tookMs).to.be.at.least(1999);
       sandbox.restore();
     }
+  });
+
+  it('begin at once when an instance first finds a lock busy, and end after retries × retry_timeout', async () => {
+    const lock = await open({ retries: 2, retry_timeout: 200, notify: true });
+    const schedule = sandbox.spy(RetrySchedule.prototype, 'scheduleNext');
+    const timesMs: number[] = [];
+    const delaysBefore: number[] = [];
+    beforeEachRound(async () => {
+      timesMs.push(performance.now());
+      delaysBefore.push(schedule.returnValues.filter(Boolean).length);
+    });
+    const call = async (): Promise<{ delays: number[]; lastMs: number }> => {
+      schedule.resetHistory();
+      const startedMs = performance.now();
+      await thrownBy(lock.acquireLock('123', 'key', LONG), ConflictException, 'LOCK_TIMEOUT');
+      return { delays: delaysBefore.splice(0), lastMs: (timesMs.at(-1) ?? 0) - startedMs };
+    };
+    const [first, later] = [await call(), await call()];
+
+    expect(first.delays).to.deep.equal([0, 0, 1]);
+    expect(later.delays).to.deep.equal([0, 1, 2]);
+    expect(Math.min(first.lastMs, later.lastMs)).to.be.at.least(399);
   });
 
   it('wait for retry_timeout after an attempt without a quorum, to give the masters time to return', async () => {
