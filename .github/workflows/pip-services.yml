@@ -20,6 +20,5 @@ jobs:
         with:
           node-version: 24
           cache: npm
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends redis-server
       - run: npm ci
       - run: npm run check:pip-services
