@@ -26,8 +26,16 @@ describe('ConfigParams', () => {
     expect(entriesOf(ConfigParams.fromTuples('host'))).to.deep.equal([]);
   });
 
+  it('ignores a list that names no server, so that an update cannot move the locks of a running service', () => {
+    expect(entriesOf(ConfigParams.fromTuples(['options.key_prefix', 'host']))).to.deep.equal([]);
+    expect(entriesOf(ConfigParams.fromTuples(['connection.database', 1]))).to.deep.equal([]);
+    for (const key of ['uri', 'connection.ip', 'connections.0.host', 'connection.discovery_key']) {
+      expect(entriesOf(ConfigParams.fromTuples(['options.ttl', 50, key, 'a'])), key).to.have.length(2);
+    }
+  });
+
   it('checks the values in a list of tuples', () => {
-    expect(() => ConfigParams.fromTuples(['password', Promise.resolve('secret')]))
+    expect(() => ConfigParams.fromTuples(['host', 'a', 'password', Promise.resolve('secret')]))
       .to.throw()
       .with.property('code', 'BAD_CONNECTION');
   });
