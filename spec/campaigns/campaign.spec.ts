@@ -1,7 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { ConfigException, InvalidStateException } from 'pip-services4-commons-node';
+import { createClient } from 'redis';
 import { campaign, type Leadership, type RedisLock } from '../../lib';
+import { TcpProxy } from '../support/TcpProxy';
 import { until } from '../support/until';
 import {
   addressesOf,
@@ -133,6 +135,24 @@ describe('A campaign', () => {
     await lock.close(null);
 
     expect(await Promise.all(ended)).to.deep.equal([undefined, undefined]);
+  });
+
+  it('does not reject if its signal aborts a command in the queue of a redis client @real-masters', async () => {
+    const { host, port } = masters[0] ?? expect.fail('there is no master');
+    const proxy = await TcpProxy.start(port, host);
+    const client = createClient({ url: `redis://127.0.0.1:${proxy.port}`, socket: { reconnectStrategy: 1 } });
+    await client.on('error', () => {}).connect();
+    await proxy.close();
+    await until(() => !client.isReady, 'the client has lost its connection');
+    const stop = new AbortController();
+    const lead = ({ signal }: Leadership): Promise<unknown> => {
+      const popping = client.withAbortSignal(signal).rPop('jobs');
+      stop.abort();
+      return popping;
+    };
+    const ended = campaign(locks.create(config()).mutex('leader'), lead, stop.signal);
+
+    expect(await ended.finally(() => client.destroy())).to.equal(undefined);
   });
 
   it('keeps trying if no quorum is reachable at first', async () => {

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { AbortError } from 'redis';
 import { campaign, type Leadership } from '../../../lib';
 import { useLocks } from '../../support/locks';
 
@@ -9,13 +10,14 @@ const axiosError = (signal: unknown, message = 'canceled'): Error =>
   errorWith(message, { name: 'CanceledError', code: 'ERR_CANCELED', config: { signal } });
 const timeout = new DOMException('The operation was aborted due to timeout', 'TimeoutError');
 
-/** These have the fields of the errors of axios 1, execa 9, openai 6 and the S3 client 3. */
+/** The error of `redis` is the real one. The others have the fields of the errors of axios 1, execa 9, openai 6 and the S3 client 3. */
 const ABORTS: Readonly<Record<string, ErrorFor>> = {
   axios: (signal) => axiosError(signal),
   'axios with its fetch adapter': (signal) => axiosError(signal, 'the message of the reason'),
   'axios with a controller that follows the signal': (signal) => axiosError(AbortSignal.abort(signal.reason)),
   execa: (signal) =>
     errorWith('Command was canceled: sleep 5', { name: 'ExecaError', cause: signal.reason as unknown }),
+  redis: () => new AbortError(),
   openai: () => errorWith('Request was aborted.'),
   'the body of an S3 download': () => errorWith('aborted', { code: 'ECONNRESET' }),
 };
@@ -30,6 +32,7 @@ const FAILURES: Readonly<Record<string, ErrorFor>> = {
   'an abort whose cause is a timeout': () => errorWith('aborted', { cause: timeout }),
   'a statement that the database cancels': () => errorWith('canceling statement due to statement timeout'),
   'a transaction that the database aborts': () => errorWith('current transaction is aborted'),
+  'another error whose message is that of redis': () => errorWith(new AbortError().message),
   'a value that is not an error': () => null,
 };
 
