@@ -1,0 +1,67 @@
+/**
+ * Reads from the application's clients whether they are connected, and whether they would still keep a command in their offline
+ * queue. Do not send a command to find out. A client's `quit` waits for its queue, so a service could then not shut down during
+ * an outage.
+ */
+import { majority } from '../config/majority';
+import type { RedisClient } from '../config/RedisLockConfig';
+
+/**
+ * The members of an `ioredis` or `iovalkey` client that are read here. `manuallyClosing` and `retryAttempts` are undocumented, so
+ * `spec/drop-in/client-members.slow.spec.ts` checks them in each supported version.
+ */
+interface QueueingClient extends RedisClient {
+  /** A client of the `redis` package has no status. `redlock` 5 does not work with it, so no program relies on its queue. */
+  readonly status?: string;
+  /** The only sign that a client of `ioredis` 5 was closed while it was reconnecting, because its status does not change. */
+  readonly manuallyClosing?: boolean;
+  /** How often the client has tried to reconnect in this outage. It stays 0 in a `lazyConnect` client that was never used. */
+  readonly retryAttempts?: number;
+  readonly options?: {
+    readonly enableOfflineQueue?: boolean;
+    readonly retryStrategy?: unknown;
+    readonly commandTimeout?: number;
+    readonly maxRetriesPerRequest?: number | null;
+  };
+}
+
+/**
+ * Starts to watch the clients.
+ *
+ * @param attemptCount how many commands `redlock` would send through each client, each after the previous one has failed
+ * @returns a function that says whether a majority of the clients would still be keeping one of those commands
+ */
+export function watchClients(clients: ReadonlySet<RedisClient>, attemptCount: number): () => boolean {
+  const startedMs = performance.now();
+  const watched = [...clients].map((client: QueueingClient) => ({ client, earlierFlushes: flushCountOf(client) }));
+  return () =>
+    isMajority(watched, ({ client, earlierFlushes }) => {
+      const timeouts = Math.floor((performance.now() - startedMs) / (client.options?.commandTimeout ?? Infinity));
+      const flushes = flushCountOf(client) - earlierFlushes;
+      return acceptsCommands(client) && Math.max(timeouts, flushes) < attemptCount;
+    });
+}
+
+/** Whether a majority of the clients is connected. A client does not notice that its server has fallen silent. */
+export function areConnected(clients: ReadonlySet<RedisClient>): boolean {
+  return isMajority([...clients], ({ status }: QueueingClient) => status === 'ready');
+}
+
+/** Whether the client would send a new command, or queue it until it has reconnected. */
+function acceptsCommands({ status, manuallyClosing, options }: QueueingClient): boolean {
+  if (status === undefined || status === 'end' || manuallyClosing === true) return false;
+  return status === 'ready' || (options?.enableOfflineQueue !== false && options?.retryStrategy !== null);
+}
+
+/**
+ * How often the client has rejected all commands in its queue during this outage. It does so after every
+ * `maxRetriesPerRequest` + 1 attempts to reconnect, unless that setting is null or negative.
+ */
+function flushCountOf({ retryAttempts = 0, options }: QueueingClient): number {
+  const maxRetries = options?.maxRetriesPerRequest ?? -1;
+  return maxRetries < 0 ? 0 : Math.floor(retryAttempts / (maxRetries + 1));
+}
+
+function isMajority<T>(members: readonly T[], predicate: (member: T) => boolean): boolean {
+  return members.filter(predicate).length >= majority(members.length);
+}

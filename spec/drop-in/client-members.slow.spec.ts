@@ -1,0 +1,45 @@
+/** The wait for an outage reads two undocumented members of the application's clients, which any release could rename. */
+import { expect } from 'chai';
+import { watchClients } from '../../lib/compat/clientStates';
+import { freePort } from '../support/freePort';
+import { until } from '../support/until';
+import { classesOf, QUEUEING_PACKAGES } from './queueingClients';
+
+for (const name of QUEUEING_PACKAGES) {
+  describe(`A client of ${name} whose server is down`, () => {
+    const { Redis, Cluster } = classesOf(name);
+    const options = { host: '127.0.0.1', disconnectTimeout: 0, retryStrategy: () => 5 };
+
+    it('counts its attempts in retryAttempts, and rejects a command just when the wait for it ends', async () => {
+      const client = new Redis({ ...options, port: await freePort(), maxRetriesPerRequest: 3 }).on('error', () => {});
+      const wouldWait = watchClients(new Set([client]), 2);
+      const seen: unknown[] = [];
+      for (let attempt = 0; attempt < 2; attempt += 1) {
+        await client.ping().catch(() => seen.push([Reflect.get(client, 'retryAttempts'), wouldWait()]));
+      }
+      client.disconnect();
+
+      expect(seen).to.eql([
+        [4, true],
+        [8, false],
+      ]);
+    });
+
+    const KINDS = {
+      standalone: (port: number) => new Redis({ ...options, port }),
+      Cluster: (port: number) => new Cluster([{ host: '127.0.0.1', port }], { redisOptions: { disconnectTimeout: 0 } }),
+    };
+    for (const [kind, create] of Object.entries(KINDS)) {
+      it(`shows in manuallyClosing or its status that it was closed while reconnecting, as a ${kind} client`, async () => {
+        const client = create(await freePort());
+        client.on('error', () => {});
+        const isClosed = (): boolean => Reflect.get(client, 'manuallyClosing') === true || client.status === 'end';
+        await until(() => client.status === 'reconnecting', 'the client is reconnecting');
+        const wasClosed = isClosed();
+        client.disconnect();
+
+        expect([wasClosed, isClosed()]).to.eql([false, true]);
+      });
+    }
+  });
+}

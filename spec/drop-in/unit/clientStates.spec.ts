@@ -1,0 +1,60 @@
+import { expect } from 'chai';
+import { restore, stub } from 'sinon';
+import { areConnected, watchClients } from '../../../lib/compat/clientStates';
+
+const clientWith = (members: object = {}) => ({ duplicate() {}, status: 'reconnecting', retryAttempts: 0, ...members });
+const setOf = (...statuses: string[]) => new Set(statuses.map((status) => clientWith({ status })));
+
+describe('Watching the clients of a Redlock', () => {
+  afterEach(() => restore());
+
+  const STATES: Readonly<Record<string, readonly [members: object, waits: boolean]>> = {
+    'is reconnecting': [{}, true],
+    'has lazyConnect and was never used': [{ status: 'wait' }, true],
+    'is connected and has no queue': [{ status: 'ready', options: { enableOfflineQueue: false } }, true],
+    'is reconnecting and has no queue': [{ options: { enableOfflineQueue: false } }, false],
+    'was never used and would not reconnect': [{ status: 'wait', options: { retryStrategy: null } }, false],
+    'has ended': [{ status: 'end' }, false],
+    'was closed while it was reconnecting': [{ manuallyClosing: true }, false],
+    'was closed while its server was silent': [{ status: 'ready', manuallyClosing: true }, false],
+    'has no status': [{ status: undefined }, false],
+  };
+  for (const [state, [members, waits]] of Object.entries(STATES)) {
+    it(`${waits ? 'waits' : 'does not wait'} for a client that ${state}`, () => {
+      expect(watchClients(new Set([clientWith(members)]), 1)()).to.equal(waits);
+    });
+  }
+
+  it('follows the majority', () => {
+    expect(watchClients(setOf('ready', 'reconnecting', 'end'), 1)()).to.equal(true);
+    expect(watchClients(setOf('ready', 'end'), 1)()).to.equal(false);
+    expect(areConnected(setOf('ready', 'ready', 'reconnecting'))).to.equal(true);
+    expect(areConnected(setOf('ready', 'connect'))).to.equal(false);
+  });
+
+  it('ends when the client has emptied its queue once for each attempt, not counting earlier times', () => {
+    const client = clientWith({ retryAttempts: 6, options: { maxRetriesPerRequest: 3 } });
+    const wouldWait = watchClients(new Set([client]), 2);
+    const waitsAt = (retryAttempts: number): boolean => Object.assign(client, { retryAttempts }) && wouldWait();
+
+    expect([8, 11, 12].map(waitsAt)).to.eql([true, true, false]);
+  });
+
+  for (const maxRetriesPerRequest of [null, -1]) {
+    it(`goes on through any number of reconnections with maxRetriesPerRequest: ${maxRetriesPerRequest}`, () => {
+      const client = clientWith({ options: { maxRetriesPerRequest } });
+      const wouldWait = watchClients(new Set([client]), 1);
+      client.retryAttempts = 1_000;
+
+      expect(wouldWait()).to.equal(true);
+    });
+  }
+
+  it('ends after one commandTimeout for each attempt, even if the client stays connected', () => {
+    const now = stub(performance, 'now').returns(500);
+    const wouldWait = watchClients(new Set([clientWith({ status: 'ready', options: { commandTimeout: 1_000 } })]), 3);
+    const waitsAt = (ms: number): boolean => now.returns(ms) && wouldWait();
+
+    expect([3_499, 3_500].map(waitsAt)).to.eql([true, false]);
+  });
+});
