@@ -1,8 +1,9 @@
 /** The wait for an outage reads two undocumented members of the application's clients, which any release could rename. */
 import { expect } from 'chai';
 import { watchClients } from '../../lib/compat/clientStates';
+import { Redlock } from '../../lib/redlock';
 import { freePort } from '../support/freePort';
-import { until } from '../support/until';
+import { LONG, until } from '../support/until';
 import { classesOf, QUEUEING_PACKAGES } from './queueingClients';
 
 for (const name of QUEUEING_PACKAGES) {
@@ -39,6 +40,19 @@ for (const name of QUEUEING_PACKAGES) {
         client.disconnect();
 
         expect([wasClosed, isClosed()]).to.eql([false, true]);
+      });
+
+      it(`makes a call after quit fail without connecting again, as a ${kind} client`, async () => {
+        const client = create(await freePort());
+        client.on('error', () => {});
+        const messages: string[] = [];
+        const redlock = new Redlock([client], { retryCount: 0, options: { connect_timeout: 100 } });
+        redlock.on('error', ({ message }: Error) => messages.push(message));
+        await until(() => client.status === 'reconnecting', 'the client is reconnecting');
+        await redlock.quit();
+        await redlock.acquire(['a'], LONG).catch(() => {});
+
+        expect(messages).to.eql(['Connection is closed.']);
       });
     }
   });
