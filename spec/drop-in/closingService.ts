@@ -29,7 +29,9 @@ const UNLIMITED = { maxRetriesPerRequest: null };
 const standalone = (options: object = {}): Client =>
   new classes.Redis({ host, port: ports.server, ...UNLIMITED, ...options });
 
-const cluster = (): Client => new classes.Cluster([{ host, port: ports.cluster }], { slotsRefreshTimeout: LONG });
+/** If `ioredis` 4 is closed during a periodic refresh of the slots, it goes on refreshing for ever, even without any lock. */
+const cluster = (): Client =>
+  new classes.Cluster([{ host, port: ports.cluster }], { slotsRefreshTimeout: LONG, slotsRefreshInterval: 10 * LONG });
 
 interface Kind {
   readonly create: () => Client;
