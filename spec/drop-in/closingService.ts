@@ -50,7 +50,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
   Cluster: { create: cluster },
   // A release deletes its plain key through the client. Except in `ioredis` 6, a client that is closed meanwhile never settles that
   // command, so the release ends only when the command times out.
-  'Cluster with a plain key': { create: cluster, tags: ['a'], options: { outage_timeout: 4_000 } },
+  'Cluster with a plain key': { create: cluster, tags: ['a'], options: { outage_timeout: 6_000 } },
 };
 
 const WAYS: Readonly<Record<string, (client: Client, redlock: Redlock) => Promise<unknown>>> = {
@@ -77,7 +77,7 @@ async function prepare(name: string, { create, tags = ['a', 'b'], options = {} }
   };
   const begin = (): Promise<unknown> =>
     Promise.all([track('acquire', redlock.acquire(['other'], LONG)), track('release', lock.release())]);
-  return { name, client, redlock, outcomes, track, begin };
+  return { name, client, redlock, outcomes, track, begin, hasOwnLimit: 'outage_timeout' in options };
 }
 
 async function run(): Promise<void> {
@@ -98,6 +98,7 @@ async function run(): Promise<void> {
   const before = cases.map(({ outcomes }) => ({ ...outcomes }));
   const closings = cases.map(({ client, redlock, track, close }) => track('close', close(client, redlock)));
   await Promise.race([Promise.all([...calls, ...closings]), markerSettled]);
+  await Promise.all(calls.filter((_call, index) => cases[index]?.hasOwnLimit));
   const report: Report = Object.fromEntries(
     cases.map(({ name, outcomes }, index) => [name, { before: before[index] ?? {}, after: outcomes }]),
   );
