@@ -3,6 +3,7 @@ import { expect } from 'chai';
 import { watchClients } from '../../lib/compat/clientStates';
 import { Redlock } from '../../lib/redlock';
 import { freePort } from '../support/freePort';
+import { RedisServer } from '../support/RedisServer';
 import { LONG, until } from '../support/until';
 import { classesOf, QUEUEING_PACKAGES } from './queueingClients';
 
@@ -24,6 +25,23 @@ for (const name of QUEUEING_PACKAGES) {
         [4, true],
         [8, false],
       ]);
+    });
+
+    it('serves a Redlock again if the program connects it after quit, although manuallyClosing may stay set', async () => {
+      const server = await RedisServer.start();
+      await server.kill();
+      const client = new Redis({ ...options, port: server.port }).on('error', () => {});
+      const redlock = new Redlock([client], { retryCount: -1 });
+      try {
+        await until(() => client.status === 'reconnecting', 'the client is reconnecting');
+        await redlock.quit();
+        await server.start();
+        await client.connect();
+
+        expect((await redlock.acquire(['a'], LONG)).value).to.equal(await server.command('GET', 'a'));
+      } finally {
+        await redlock.quit().finally(() => server.stop());
+      }
     });
 
     const KINDS = {
