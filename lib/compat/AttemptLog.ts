@@ -64,7 +64,8 @@ export class AttemptLog {
     await votes?.waitForAll();
     const masterVotes = votes?.masterVotes ?? ('masterVotes' in attempt ? attempt.masterVotes : []);
     const cast = masterVotes.map(({ vote }) => vote);
-    // A single client owns all votes (a lone cluster has three). Several mock clients share the vote of one in-memory master.
+    // Normally each client stands for one master, and gets its vote. A single client gets all votes, because a cluster votes in
+    // three hash slots. Mock clients are all served by one `memory://` master, so each of them gets the first vote.
     const votesOf = (index: number) => (this.clients.size === 1 ? cast : [cast[index] ?? cast[0] ?? null]);
     return this.#report((index) => errorForVotes(votesOf(index), this.resourceCount));
   }

@@ -96,9 +96,9 @@ export class ClusterLease implements Renewable {
   }
 
   /**
-   * Releases both parts. The plain keys go first, so that the waiter who gets the quorum lock finds them free. If they
-   * are unreachable, the quorum lock is released after their timeout. Once their node is back, what is left of them blocks
-   * only hosts that run `redlock`, and only until it expires.
+   * Releases both parts. The plain keys go first, so that the waiter who gets the quorum lock finds them free. If their
+   * node is unreachable, the quorum lock is released once the deletion has timed out. A plain key that is left behind blocks hosts
+   * that run `redlock` until it expires. Hosts that run this library overwrite it (see `PlainKeys.write`).
    */
   async release(): Promise<Pick<ReleaseOutcome, 'kind'>> {
     this.#isReleased = true;
