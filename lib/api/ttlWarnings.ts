@@ -29,13 +29,17 @@ export function warnIfTtlTooLong(
   if (ttlMs <= restartGuardMs || restartGuardMs === 0) return;
   // The TTL of a run marker is the period of its job, so the caller could not follow this advice.
   if (isRunMarker(keys)) return;
+  const problem = `A TTL or keepFor of ${ttlMs} ms is longer than options.restart_guard (${restartGuardMs} ms).`;
+  // A `keepFor` arrives here as the TTL of a last extension. Nothing renews it, so `autoRenew` is no remedy for it.
+  const advice =
+    'Instead of a long TTL, use a shorter one with autoRenew. ' +
+    'For a keepFor, or if you need this TTL, raise options.restart_guard to it in every process';
   const message =
     masterSet.masters.length === 1
-      ? `With a TTL of ${ttlMs} ms, a lock stays taken for that long if its holder crashes. Use a shorter TTL with autoRenew. ` +
-        'If you need this TTL, set options.restart_guard to it, which ends this warning and keeps such locks safe if you add servers'
-      : `A TTL of ${ttlMs} ms is longer than options.restart_guard (${restartGuardMs} ms). ` +
-        'If most masters lose their data or the set of masters changes, the lock may be granted again while it is held. ' +
-        'Use a shorter TTL with autoRenew, or raise options.restart_guard in every process';
+      ? `${problem} A lock with such a TTL stays taken for that long if its holder crashes. ` +
+        `${advice}, which ends this warning and keeps such locks safe if you add servers`
+      : `${problem} If most masters lose their data or the set of masters changes, the lock may be granted again ` +
+        `while it is held. ${advice}`;
   masterSet.warnOnce(message, 'long ttl', context, { code: 'ttl-too-long', ttlMs });
 }
 

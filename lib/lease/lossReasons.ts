@@ -3,7 +3,7 @@
 /** A quorum of the masters has answered that it does not hold the lock. */
 export const REVOKED =
   'a quorum of the masters no longer holds it. It was released by force (forceRelease or redlock release --force), ' +
-  'its keys were deleted, or the masters lost their data';
+  'its keys were deleted, overwritten or evicted, or the masters lost their data';
 
 /** What is known about a lease at the moment when its validity runs out. */
 export interface Expiry {

@@ -48,12 +48,13 @@ function formatWarning(event: LockEvent): string | null {
   if (event.kind === 'forced')
     return `Lock ${printable(event.key)} was taken from ${printable(event.owner)} by forceRelease. Make sure that the previous holder has stopped its work`;
   if (event.kind === 'gone') {
-    const advice = 'a longer TTL, or withLock, which renews the lock';
-    const cause =
+    // A lock that was gone before its TTL had passed would not have been saved by a longer one.
+    const problem =
       event.how === 'expired'
-        ? `it had already expired. Use ${advice}`
-        : `it had been force-released or acquired by another holder. If it had expired first, use ${advice}`;
-    return `Lock ${printable(event.key)} was released too late: ${cause}`;
+        ? 'was released too late: it had already expired. Use a longer TTL, or withLock, which renews the lock'
+        : 'was already gone at its release: a quorum of the masters no longer holds it. It was released by force, ' +
+          'its keys were deleted, overwritten or evicted, or the masters lost their data';
+    return `Lock ${printable(event.key)} ${problem}`;
   }
   if (event.kind === 'lost') return `Lost lock ${printable(event.key)} while it was held: ${event.why}`;
   if (event.kind === 'not-extended')

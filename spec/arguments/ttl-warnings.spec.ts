@@ -67,6 +67,16 @@ describe('Warnings about a TTL', () => {
     expect(warnings[0]).to.include('if its holder crashes').and.not.include('masters');
   });
 
+  it('give advice that applies to a long keepFor, which is not renewed', async () => {
+    for (const count of [1, masters.length]) {
+      const lock = await open({ restart_guard: 60_000 }, addressesOf(masters).slice(0, count));
+      const lease = await lock.mutex(`cooldown/${count}`, { ttl: 60_000 }).acquire();
+      await lease.release({ keepFor: 90_000 });
+
+      expect(warnings.at(-1)).to.match(/keepFor of 90000 ms.*For a keepFor, [^.]*options\.restart_guard/);
+    }
+  });
+
   it('are not logged for the short maxHold with which a test loses a memory lock', async () => {
     const lock = await open({}, ['memory://ttl-warnings']);
     await lock.mutex('key', { maxHold: 900, timeout: 60_000 }).acquire();

@@ -26,7 +26,7 @@ describe('A server that does not report its eviction policy', () => {
 
     expect(policy).to.equal(null);
     expect(warnings).to.have.length(1);
-    expect(warnings[0]).to.include('is unknown');
+    expect(warnings[0]).to.include('is unknown').and.include('holds a cache');
   });
 
   it('causes only the warning about INFO if that command is denied', async () => {

@@ -93,7 +93,7 @@ for (const size of [1, 3]) {
       await Promise.all(masters.map((master) => master.command('SET', 'key', value, 'PX', LONG)));
       const error = await lock.acquireLock(null, 'key', LONG, 0).catch((thrown: unknown) => thrown);
 
-      expect(String(error)).to.contain('is held by another client for');
+      expect(String(error)).to.contain('is held by another client (or by application data under the same key) for');
       const shown = JSON.stringify([await lock.inspect(null, 'key'), await lock.list(null)]);
       expect(shown).not.to.match(/hunter2|s3cret/);
     });

@@ -7,6 +7,10 @@ import { isDurable, type ServerInfo } from '../../master/ServerInfo';
 
 const VOTING_SLOTS = 3;
 
+/** With `noeviction`, a full server rejects writes, so following the advice would break a cache on the same server. */
+const ADVICE_FOR_CACHE =
+  'If this server holds a cache, which would then reject writes, move the locks to another server instead';
+
 /**
  * Emits the warnings that apply to the server behind a master.
  *
@@ -28,13 +32,14 @@ export function warnAboutServer(
   if (policy === null && server.allowsInfo) {
     warn(
       `The eviction policy of Redis master ${label} is unknown, because the server does not report it. Many hosted services ` +
-        'evict keys by default, including held locks, so make sure that maxmemory-policy is noeviction',
+        `evict keys by default, including held locks, so make sure that maxmemory-policy is noeviction. ${ADVICE_FOR_CACHE}`,
       `unknown eviction ${runId}`,
     );
   }
   if (policy !== null && policy !== 'noeviction') {
     warn(
-      `Redis master ${label} may evict locks when it is full, because its maxmemory-policy is ${policy}. Set it to noeviction`,
+      `Redis master ${label} may evict locks and let jobs run twice when it is full, because its maxmemory-policy is ${policy}. ` +
+        `Set it to noeviction. ${ADVICE_FOR_CACHE}`,
       `eviction ${runId}`,
     );
   }
