@@ -9,7 +9,7 @@ import { RedisCluster } from '../support/cluster/RedisCluster';
 import type { Master } from '../support/Master';
 import { SentinelServer } from '../support/SentinelServer';
 import { startMasters } from '../support/masters';
-import { completed } from './fragments';
+import { blockWith, completed } from './fragments';
 import { Programs } from './programs';
 import { blocksOf, EXAMPLES, USER_PAGES, type Block } from './pages';
 
@@ -32,7 +32,15 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
   ],
   ['const discovery = new MemoryDiscovery();', 'needs packages of Pip.Services that this one does not depend on'],
   ['container.run(process.argv);', 'shutdown.slow.spec.ts runs it'],
-  ["process.once('SIGTERM', () => {", 'likewise'],
+  ['const stop = () => {', 'likewise'],
+  [
+    "const lock = new RedisLock('rediss://user:password@redis.example.com:6379', { key_prefix: 'locks:' });",
+    'a test below parses it',
+  ],
+  [
+    'until redlock status --all; do sleep 1; done',
+    'examples/procedures.slow.spec.ts repeats that command between restarts',
+  ],
   ['POST /orders/17', 'services.slow.spec.ts compares it with the real trace'],
   ['$ redlock status', 'on-call.slow.spec.ts compares it with the real output'],
   ['$ redlock inspect orders/17', 'likewise'],
@@ -121,6 +129,14 @@ describe('The code in the documentation', function () {
     const { connections, options, warnings } = parseConfig(parse(file?.text ?? '') as object);
 
     expect([connections.length, options.keyPrefix, warnings]).to.deep.equal([3, 'shop:', []]);
+  });
+
+  it('has a URI with TLS and a password, and a prefix', () => {
+    const [, uri, prefix] =
+      /\('(.*)', { key_prefix: '(.*)' }\)/.exec(blockWith('docs/locks.md', 'rediss://').text) ?? [];
+    const { connections, options, warnings } = parseConfig({ connections: uri, options: { key_prefix: prefix } });
+
+    expect([connections.length, options.keyPrefix, warnings]).to.deep.equal([1, 'locks:', []]);
   });
 
   it('compiles with strict settings', () => {

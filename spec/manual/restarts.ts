@@ -2,10 +2,11 @@ import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
 import { until } from '../support/until';
 import { isOver, noQuorum, renewed, type FailureTests, type FailureSetup } from './failureSetup';
-import { LONG } from '../support/locks';
+import { addressesOf, GENEROUS_TIMEOUTS, LONG } from '../support/locks';
+import { RedisServer } from '../support/RedisServer';
 
 /** Tests for masters that restart, are flushed or are added. */
-export function restarts({ master, on, isIn, isOnAll }: FailureSetup): FailureTests {
+export function restarts({ locks, master, on, isIn, isOnAll }: FailureSetup): FailureTests {
   const restartEmpty = async (observer: RedisLock, state: string, ...indices: readonly number[]): Promise<void> => {
     await Promise.all(indices.map((index) => master(index).kill()));
     await isIn(observer, 'unavailable', ...indices);
@@ -81,15 +82,29 @@ export function restarts({ master, on, isIn, isOnAll }: FailureSetup): FailureTe
       await until(() => holder.getStatus().held === 0, 'the previous holder has noticed the loss');
       expect(await (await on(3, options)).tryAcquireLock(null, 'held', LONG)).to.equal(false);
     },
-    '1 of 1 restarted with its data': async () => {
+    '1 of 1 restarted from its append-only file': async () => {
+      const server = await RedisServer.start({ args: ['--appendonly', 'yes'] });
+      try {
+        const open = (): Promise<RedisLock> =>
+          locks.open({ connections: addressesOf([server]), options: GENEROUS_TIMEOUTS });
+        const lease = await (await open()).acquireLease(null, 'held', LONG);
+        await server.restart();
+        const other = await open();
+        expect(await other.tryAcquireLock(null, 'free', LONG)).to.equal(true);
+        expect(await other.tryAcquireLock(null, 'held', LONG)).to.equal(false);
+        await until(() => lease.extend(LONG).then(Boolean, () => false), 'the holder has extended its lock');
+      } finally {
+        await server.stop();
+      }
+    },
+    '1 of 1 restarted from an older snapshot': async () => {
       const holder = await on(1);
-      const lease = await holder.acquireLease(null, 'held', LONG);
+      await master(0).command('SET', 'customer', 'ann');
       await master(0).command('SAVE');
+      await holder.acquireLock(null, 'held', LONG);
       await master(0).restart();
-      const other = await on(1);
-      expect(await other.tryAcquireLock(null, 'free', LONG)).to.equal(true);
-      expect(await other.tryAcquireLock(null, 'held', LONG)).to.equal(false);
-      await until(() => lease.extend(LONG).then(Boolean, () => false), 'the holder has extended its lock');
+      expect(await master(0).command('GET', 'customer')).to.equal('ann');
+      expect(await (await on(1)).tryAcquireLock(null, 'held', LONG)).to.equal(true);
     },
     '1 of 1 restarted empty': async () => {
       const [holder, other] = [await on(1), await on(1)];

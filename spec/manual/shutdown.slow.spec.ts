@@ -22,12 +22,15 @@ const OPTIONS = JSON.stringify({ ...GENEROUS_TIMEOUTS, ttl: 600_000, restart_gua
  * are still waiting when the shutdown begins.
  */
 const WORK = `
-const signalled = new Promise((resolve) => process.once('SIGTERM', resolve));
+const signalled = new Promise((resolve) => process.once('SIGTERM', resolve).once('SIGINT', resolve));
 const work = () => signalled.then(() => new Promise((resolve) => setTimeout(resolve, 100, 'paid')));
 const charge = (lock) => {
   console.log('called');
   return lock.mutex('account', { timeout: Infinity }).withLock(work);
 };`;
+
+/** Stands in for the agent that PM2 loads into each process. It keeps the event loop alive, so a handler has to end the process. */
+const AGENT = 'setInterval(() => {}, 60_000);';
 
 /** Returns the first code block of a page that handles SIGTERM. */
 const recipeOn = (file: string): string => blockWith(file, "'SIGTERM'").text;
@@ -56,7 +59,7 @@ describe('The recipe for shutting down', function () {
     const lock = new RedisLock('${masters[0]?.uri}', ${OPTIONS});`;
 
   function start(...parts: readonly string[]): void {
-    const block = { file: 'service.md', language: 'ts', line: 1, text: parts.join('\n') };
+    const block = { file: 'service.md', language: 'ts', line: 1, text: [AGENT, ...parts].join('\n') };
     programs.build([block]);
     child = programs.start(block);
     output = '';
@@ -80,7 +83,7 @@ describe('The recipe for shutting down', function () {
     return ending();
   }
 
-  async function expectRequestsToFinish(port: number): Promise<void> {
+  async function expectRequestsToFinish(port: number, signal: NodeJS.Signals): Promise<void> {
     await printed('listening');
     const request = (): Promise<string> =>
       new Promise<IncomingMessage>((resolve, reject) => {
@@ -89,32 +92,9 @@ describe('The recipe for shutting down', function () {
     const responses = Promise.all([request(), request(), request()]);
     await printed('called', 3);
 
-    expect(await stopWith('SIGTERM'), output).to.equal(0);
+    expect(await stopWith(signal), output).to.equal(0);
     expect(await responses).to.deep.equal(['paid', 'paid', 'paid']);
   }
-
-  it('a server of node:http answers the requests on its keep-alive connections, and exits', async () => {
-    const port = await freePort();
-    const server = `
-      import { createServer } from 'node:http';
-      const server = createServer({ keepAliveTimeout: ${KEEP_ALIVE_MS} }, (_request, response) => {
-        charge(lock).then((result) => response.end(result), (error) => response.end(error.code));
-      }).listen(${port}, '127.0.0.1', () => console.log('listening'));`;
-    start(createLock(), WORK, server, recipeOn('docs/locks.md'));
-
-    await expectRequestsToFinish(port);
-  });
-
-  it('a Fastify service answers the requests on its keep-alive connections, and exits', async () => {
-    const port = await freePort();
-    const listen = `
-      app.get('/pay', () => charge(lock));
-      await app.listen({ port: ${port}, host: '127.0.0.1' });
-      console.log('listening');`;
-    start(createLock(), WORK, partBefore(recipeOn('docs/recipes.md'), '// A real service'), listen);
-
-    await expectRequestsToFinish(port);
-  });
 
   /** The recipe of a queue worker without its demonstration. Its jobs do `work` under the lock `account`. */
   function workerIn(file: string): string {
@@ -125,50 +105,73 @@ describe('The recipe for shutting down', function () {
     return replaced(recipe, '() => pay(data)', 'work');
   }
 
-  // After its hooks, Nest ends the process with the signal that it has received.
-  for (const [file, ending] of Object.entries({ 'bullmq.mts': 0, 'nestjs.mts': 'SIGTERM' })) {
-    it(`the worker of ${file} finishes its running jobs, leaves the others in the queue, and exits`, async () => {
-      const queue = new Queue('payments', { connection: { host: '127.0.0.1', port: masters[0]?.port ?? 0 } });
-      try {
-        start(WORK, workerIn(file), "await queue.addBulk(Array(100).fill({ name: 'pay', data: {} }));");
-        await until(async () => (await queue.getActiveCount()) === 10, 'ten jobs are running', PATIENT_MS);
-
-        expect(await stopWith('SIGTERM'), output).to.equal(ending);
-        // A job whose attempt has failed would be delayed.
-        const counts = await queue.getJobCounts('completed', 'waiting', 'active', 'delayed', 'failed');
-        expect(counts).to.include({ completed: 10, waiting: 90, active: 0, delayed: 0, failed: 0 });
-      } finally {
-        await queue.obliterate({ force: true });
-        await queue.close();
-      }
-    });
-  }
-
-  it('a NestJS application lets a holder outside of its workers finish, and exits', async () => {
-    start(WORK, workerIn('nestjs.mts'), 'console.log(await charge(app.get(Locks)));');
-
-    expect(await stopWith('SIGTERM'), output).to.equal('SIGTERM');
-    expect(output).to.equal('called\npaid\n');
-  });
-
-  it('a periodic job finishes its run, and exits', async () => {
-    const recipe = replaced(blockWith('docs/jobs.md', 'setInterval').text, "mutex('report')", "mutex('account')");
-    const report = "(console.log('started'), console.log(await work()))";
-    start(createLock(), WORK, replaced(recipe, "console.log('sent')", report));
-    await printed('started');
-
-    expect(await stopWith('SIGTERM'), output).to.equal(0);
-    expect(output).to.include('paid').and.not.include('CLOSED');
-  });
-
-  it('a leader gives up its lock, and exits', async () => {
-    start(createLock(), replaced(blockWith('docs/jobs.md', 'campaign(').text, "'billing'", "'account'"));
-    await printed('leading');
-
-    expect(await stopWith('SIGTERM'), output).to.equal(0);
-  });
-
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
+    it(`a server of node:http answers the requests on its keep-alive connections, and exits on ${signal}`, async () => {
+      const port = await freePort();
+      const server = `
+      import { createServer } from 'node:http';
+      const server = createServer({ keepAliveTimeout: ${KEEP_ALIVE_MS} }, (_request, response) => {
+        charge(lock).then((result) => response.end(result), (error) => response.end(error.code));
+      }).listen(${port}, '127.0.0.1', () => console.log('listening'));`;
+      start(createLock(), WORK, server, recipeOn('docs/locks.md'));
+
+      await expectRequestsToFinish(port, signal);
+    });
+
+    it(`a Fastify service answers the requests on its keep-alive connections, and exits on ${signal}`, async () => {
+      const port = await freePort();
+      const listen = `
+      app.get('/pay', () => charge(lock));
+      await app.listen({ port: ${port}, host: '127.0.0.1' });
+      console.log('listening');`;
+      start(createLock(), WORK, partBefore(recipeOn('docs/recipes.md'), '// A real service'), listen);
+
+      await expectRequestsToFinish(port, signal);
+    });
+
+    // After its hooks, Nest ends the process with the signal that it has received.
+    for (const [file, ending] of Object.entries({ 'bullmq.mts': 0, 'nestjs.mts': signal })) {
+      it(`the worker of ${file} finishes its running jobs, leaves the others in the queue, and exits on ${signal}`, async () => {
+        const queue = new Queue('payments', { connection: { host: '127.0.0.1', port: masters[0]?.port ?? 0 } });
+        try {
+          start(WORK, workerIn(file), "await queue.addBulk(Array(100).fill({ name: 'pay', data: {} }));");
+          await until(async () => (await queue.getActiveCount()) === 10, 'ten jobs are running', PATIENT_MS);
+
+          expect(await stopWith(signal), output).to.equal(ending);
+          // A job whose attempt has failed would be delayed.
+          const counts = await queue.getJobCounts('completed', 'waiting', 'active', 'delayed', 'failed');
+          expect(counts).to.include({ completed: 10, waiting: 90, active: 0, delayed: 0, failed: 0 });
+        } finally {
+          await queue.obliterate({ force: true });
+          await queue.close();
+        }
+      });
+    }
+
+    it(`a NestJS application lets a holder outside of its workers finish, and exits on ${signal}`, async () => {
+      start(WORK, workerIn('nestjs.mts'), 'console.log(await charge(app.get(Locks)));');
+
+      expect(await stopWith(signal), output).to.equal(signal);
+      expect(output).to.equal('called\npaid\n');
+    });
+
+    it(`a periodic job finishes its run, and exits on ${signal}`, async () => {
+      const recipe = replaced(blockWith('docs/jobs.md', 'setInterval').text, "mutex('report')", "mutex('account')");
+      const report = "(console.log('started'), console.log(await work()))";
+      start(createLock(), WORK, replaced(recipe, "console.log('sent')", report));
+      await printed('started');
+
+      expect(await stopWith(signal), output).to.equal(0);
+      expect(output).to.include('paid').and.not.include('CLOSED');
+    });
+
+    it(`a leader gives up its lock, and exits on ${signal}`, async () => {
+      start(createLock(), replaced(blockWith('docs/jobs.md', 'campaign(').text, "'billing'", "'account'"));
+      await printed('leading');
+
+      expect(await stopWith(signal), output).to.equal(0);
+    });
+
     it(`a Pip.Services container releases its locks on ${signal}, and exits`, async () => {
       // This package does not depend on ProcessContainer. Like that class, the stand-in exits at once on Ctrl+C.
       const container = `
