@@ -53,7 +53,9 @@ describe('The contributing guide', () => {
     const code = [...PAGES, CONTRIBUTING].flatMap((page) => {
       return [...blocksOf(page).map(({ text }) => text), ...codeIn(proseOf(page).join('\n'))];
     });
-    const named = code.flatMap((text) => [...text.matchAll(/\bnpm (?:run )?([\w:]+)/g)].map(([, name = '']) => name));
+    const named = code.flatMap((text) =>
+      [...text.matchAll(/\bnpm (?:run )?(\w[\w:-]*)/g)].map(([, name = '']) => name),
+    );
     // npm runs `prepare` by itself, so contributors do not need to know it.
     const commands = Object.keys(scripts).filter((name) => name !== 'prepare');
 
