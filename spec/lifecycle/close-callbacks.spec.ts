@@ -163,6 +163,15 @@ describe('A holder whose instance is closed', () => {
       expect(lease.signal.aborted).to.equal(false);
     });
 
+    it('delays a second close too', async () => {
+      const lock = await open();
+      const lease = await lock.acquireLease('123', 'key', LONG);
+      const closes = [await drain(lock), await drain(lock)];
+      await lease.release();
+
+      await until(() => closes.every(({ hasClosed }) => hasClosed()), 'both calls have returned');
+    });
+
     it('can call releaseLock if the close started during the acquire', async () => {
       const closing: Promise<void>[] = [];
       const trace = (): void => {

@@ -1,4 +1,5 @@
 import { ADMISSION_MUTANTS } from './lists/admission';
+import { CALL_MUTANTS } from './lists/calls';
 import { CONNECTION_MUTANTS } from './lists/connections';
 import { FENCING_MUTANTS } from './lists/fencing';
 import { JOB_MUTANTS } from './lists/jobs';
@@ -13,4 +14,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...ADMISSION_MUTANTS,
   ...MEMBERSHIP_MUTANTS,
   ...CONNECTION_MUTANTS,
+  ...CALL_MUTANTS,
 ];

@@ -4,7 +4,15 @@ import type { RedisLock } from '../../lib';
 import { Rounds } from '../../lib/quorum/Rounds';
 import { until } from '../support/until';
 import { existsOnAll, LONG, useLocks, useMasters, useProxies, valuesOn } from '../support/locks';
-import { acquireEverywhere, inBackground, NO_POLLING, rejectionOf, promptly, untilWaiting } from '../support/waiting';
+import {
+  acquireEverywhere,
+  inBackground,
+  NO_POLLING,
+  rejectionOf,
+  promptly,
+  untilWaiting,
+  waitersOn,
+} from '../support/waiting';
 
 for (const size of [1, 3, 5]) {
   describe(`A waiter for a lock that another instance holds, on ${size} masters`, () => {
@@ -31,6 +39,20 @@ for (const size of [1, 3, 5]) {
 
       expect(waiter.getStatus()).to.include({ held: 1, waiters: 0 });
       expect(await holder.tryAcquireLock('123', 'key', LONG)).to.equal(false);
+    });
+
+    it('stays in the wait queue when a later call of its instance gives up', async () => {
+      const waiter = await open();
+      await acquireEverywhere(holder, masters);
+      const acquired = inBackground(waiter.acquireLock('123', 'key', LONG, LONG));
+      await untilWaiting(masters, 'key');
+      expect(await rejectionOf(waiter.acquireLock('123', 'key', LONG, 1))).to.have.property('code', 'LOCK_TIMEOUT');
+      // A request to leave the queue would reach each master before this acquire, which uses the same connections.
+      await acquireEverywhere(waiter, masters, 'other');
+
+      for (const master of masters) expect(await waitersOn(master, 'key')).to.have.lengthOf(1);
+      await holder.releaseLock('123', 'key');
+      await promptly(acquired, 'the waiter has the lock');
     });
 
     it('acquires it when the other instance closes', async () => {
