@@ -108,9 +108,11 @@ describe('The first call while Redis is not up yet', () => {
     await until(() => lock[LIFECYCLE].kind === 'closed', 'the attempt to open has ended');
   });
 
-  it('waits in a subclass whose open does other work first', async () => {
+  it('waits in a subclass whose open does other work first, and does not repeat that work at each connect_timeout', async () => {
+    let openCount = 0;
     class Prepared extends RedisLock {
       override async open(): Promise<void> {
+        openCount += 1;
         await sleep(1);
         await super.open();
       }
@@ -119,6 +121,9 @@ describe('The first call while Redis is not up yet', () => {
     lock.setReferences(collectWarnings(warnings));
     try {
       await Promise.all([lock.mutex('key').acquire({ timeout: LONG }), startRedisLater()]);
+
+      // The first call of `open` has failed at `connect_timeout`, so it is called again once the lock is open.
+      expect(openCount).to.be.at.most(2);
     } finally {
       await lock.close();
     }

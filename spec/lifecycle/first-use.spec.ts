@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { ConnectionException, InvalidStateException } from 'pip-services4-commons-node';
+import { spy } from 'sinon';
 import { RedisLock } from '../../lib';
 import { until } from '../support/until';
 import { addressesOf, existsOnNone, thrownBy, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../support/locks';
@@ -18,11 +19,25 @@ describe('The first use of a mutex', () => {
         .trim()
         .split('\n').length;
     const before = await clients();
+    const open = spy(lock, 'open');
     const leases = await Promise.all(['a', 'b', 'c'].map((key) => lock.mutex(key).tryAcquire()));
 
     expect(leases).not.to.include(null);
     expect(lock.getStatus()).to.include({ isOpen: true, held: 3 });
     expect((await clients()) - before).to.equal(1);
+    expect(open.callCount, 'the calls of open, which a subclass may override').to.equal(1);
+  });
+
+  it('opens the instance once for the calls after a close and an open, while an interrupted call is ending', async () => {
+    const lock = locks.create(config());
+    const interrupted = thrownBy(lock.mutex('a').acquire(), InvalidStateException, 'CLOSED');
+    const reopened = [lock.close(null), lock.open(null)];
+    const open = spy(lock, 'open');
+    const earlier = lock.mutex('b').acquire();
+    await interrupted;
+    await Promise.all([...reopened, earlier, lock.mutex('c').acquire()]);
+
+    expect(open.callCount).to.equal(1);
   });
 
   it('serves the callers of one key in order', async () => {

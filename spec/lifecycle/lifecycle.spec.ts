@@ -93,8 +93,8 @@ describe('A lock', () => {
   it('ends up closed if close was called last, even while an open is waiting for an earlier close', async () => {
     const lock = await locks.open(configOf(0));
     const first = lock.close('123');
-    const opened = thrownBy(lock.open('123'), InvalidStateException, 'CLOSED');
-    await Promise.all([first, lock.close('123'), opened]);
+    const opens = [1, 2].map(() => thrownBy(lock.open('123'), InvalidStateException, 'CLOSED'));
+    await Promise.all([first, lock.close('123'), ...opens]);
     expect(lock.isOpen()).to.equal(false);
 
     const closed = Promise.all([lock.open('123'), lock.close('123'), lock.close('123')]);

@@ -11,7 +11,11 @@ const TTL = 60_000;
 describe('A readiness probe on an instance that was never opened', () => {
   const locks = useLocks();
   const masters = useMasters(1);
-  const create = locks.creator(masters);
+  let warnings: string[];
+  beforeEach(() => (warnings = []));
+
+  const create = locks.creator(masters, {}, () => collectWarnings(warnings));
+  const probeWarnings = (): readonly string[] => warnings.filter((warning) => warning.includes('isReady()'));
   const clients = async (): Promise<number> =>
     String(await masters[0]?.command('CLIENT', 'LIST'))
       .trim()
@@ -40,6 +44,7 @@ describe('A readiness probe on an instance that was never opened', () => {
       await thrownBy(lock.mutex('key').acquire(), InvalidStateException, 'NOT_OPENED');
 
       await until(async () => (await clients()) === before, 'the connection is closed');
+      expect(probeWarnings()).to.eql([]);
     });
 
     it(`tries again on a later call of ${name} if the masters were down`, async () => {
@@ -51,16 +56,18 @@ describe('A readiness probe on an instance that was never opened', () => {
       lock.configure({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
 
       await until(() => probe(lock), 'the lock is ready');
+      expect(probeWarnings(), 'the master has a warning of its own').to.eql([]);
     });
   }
 
   it('does not open an instance that has no connections configured', async () => {
-    const lock = locks.create({});
+    const lock = locks.create({}, collectWarnings(warnings));
     expect([lock.isReady(), lock.getStatus().canLock]).to.eql([false, false]);
     lock.configure({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
     await lock.open(null);
 
     expect(lock.isReady()).to.equal(true);
+    expect(probeWarnings()).to.eql([]);
   });
 
   it('does not retry at once after a failed open, so that a process can log the status and exit', async () => {
@@ -74,7 +81,6 @@ describe('A readiness probe on an instance that was never opened', () => {
   });
 
   it('warns if the configuration cannot work', async () => {
-    const warnings: string[] = [];
     const lock = locks.create(
       { connections: [...addressesOf(masters), ...addressesOf(masters)] },
       collectWarnings(warnings),
@@ -82,7 +88,7 @@ describe('A readiness probe on an instance that was never opened', () => {
     lock.isReady();
     await until(() => warnings.length > 0, 'there is a warning');
 
-    expect(warnings.join()).to.match(/could not open the lock: DUPLICATE_MASTER/);
+    expect(probeWarnings().join()).to.match(/could not open the lock: DUPLICATE_MASTER/);
   });
 
   it('opens a subclass once, even if its open method calls getStatus', async () => {

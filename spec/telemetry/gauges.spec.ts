@@ -31,6 +31,15 @@ describe('The gauges of locks that share a counters component', () => {
     expect(Object.keys(gauges).filter((name) => name.includes('orders'))).to.deep.equal([]);
   });
 
+  it('are still published if open was called before close had finished', async () => {
+    const lock = await open('orders');
+    await Promise.all([lock.close(), lock.open()]);
+    await lock.acquireLock(null, 'key', LONG);
+    clock.tick(GAUGE_INTERVAL_MS);
+
+    expect(gauges).to.include({ 'redlock.held': 1, 'redlock.votes': 1 });
+  });
+
   it('are kept per lock, and combined under the plain names', async () => {
     const [orders, reports] = [await open('orders'), await open('reports')];
     for (const key of ['1', '2']) await orders.acquireLock(null, key, LONG);

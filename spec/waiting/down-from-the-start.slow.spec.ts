@@ -1,6 +1,7 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
-import { ConnectionException, InvalidStateException } from 'pip-services4-commons-node';
-import type { RedisLock } from '../../lib';
+import { ConfigException, ConnectionException, InvalidStateException } from 'pip-services4-commons-node';
+import { Descriptor, References, type RedisLock } from '../../lib';
 import { LIFECYCLE } from '../../lib/api/internalMembers';
 import { addressesOf, collectWarnings, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
@@ -41,15 +42,37 @@ describe('outage_timeout, if Redis has been down since the process started', () 
     });
   }
 
-  it('fails later calls with their own trace id and the cause, while the first is still waiting', async () => {
+  it('fails later calls at once, with their own trace id and the cause, while the first is still waiting', async () => {
     await masters[0]?.kill();
     const lock = create(1, { outage_timeout: 0, connect_timeout: LONG });
     const first = inBackground(request(lock));
     const error = await giveUp(request(lock, 'second'));
+    // The opening also reviews its waiters periodically, which could end one of these calls in time by chance.
+    for (let count = 0; count < 3; count++) {
+      const outcome = request(lock).catch(() => 'failed');
+      expect(await Promise.race([outcome, nextTurn('waiting')])).to.equal('failed');
+    }
     await masters[0]?.start();
 
     expect(error.trace_id).to.equal('second');
     expect(error.message).to.include('ECONNREFUSED');
+    expect(await first).to.equal('locked');
+  });
+
+  it('lets a call wait for the connection if an earlier opening has failed for another reason', async () => {
+    await masters[0]?.kill();
+    let discovered: readonly object[] = [];
+    const discovery = { resolveAll: async () => discovered };
+    const lock = locks.create(
+      { connection: { discovery_key: 'masters' }, options: { outage_timeout: 0, connect_timeout: LONG } },
+      References.fromTuples(new Descriptor('app', 'discovery', 'test', 'default', '1.0'), discovery),
+    );
+    await thrownBy(request(lock), ConfigException, 'BAD_CONNECTION');
+    discovered = addressesOf(masters.slice(0, 1));
+    const first = inBackground(request(lock));
+    await giveUp(request(lock));
+    await masters[0]?.start();
+
     expect(await first).to.equal('locked');
   });
 
