@@ -14,13 +14,26 @@ import { FakeLease } from './localWaiters';
 import { GRANTED, stubSession } from './stubSession';
 
 const TTL_MS = 30_000;
-/** The default retry window: 3 retries, 100 ms apart. */
-const WINDOW_MS = 300;
+/** The default of `retry_timeout`. */
+const RETRY_MS = 100;
+/** The default retry window, which has 3 retries. */
+const WINDOW_MS = 3 * RETRY_MS;
 
 type Outcome = 'held' | 'taken';
 
 const startCall = (session: AcquireSession, options: LeaseOptions = {}): AcquireLoop =>
   new AcquireLoop(session, buildAcquireRequest(null, ['key'], TTL_MS, options));
+
+const withoutJitter = (session: AcquireSession): AcquireSession => ({
+  ...session,
+  options: { ...session.options, retryJitterMs: 0 },
+});
+
+/** A round that finds a holder whose lock never expires. */
+function refusal(position: number | null): FailedAttempt {
+  const vote: Vote = { kind: 'taken', remainingMs: null, position, holderId: 'holder', owner: '' };
+  return { kind: 'taken', masterVotes: [{ address: 'm', vote }] };
+}
 
 describe('An acquire call', () => {
   let clock: SinonFakeTimers;
@@ -166,6 +179,111 @@ describe('An acquire call', () => {
       await clock.tickAsync(20 * WINDOW_MS);
 
       expect(await calls).to.eql(new Array<Outcome>(5).fill('held'));
+    });
+
+    it('leaves the retries to that contender once a semaphore has turned out to be full', async () => {
+      let roundCount = 0;
+      const session = stubSession(async () => {
+        roundCount += 1;
+        return refusal(null);
+      });
+      const calls = contend(withoutJitter(session), 5, { places: 5, timeout: 10 * RETRY_MS });
+      await clock.tickAsync(RETRY_MS / 2);
+      expect(roundCount).to.equal(5);
+      await clock.tickAsync(3 * RETRY_MS);
+      expect(roundCount).to.equal(5 + 3);
+
+      await clock.tickAsync(10 * RETRY_MS);
+      expect(await calls).to.eql(new Array<Outcome>(5).fill('taken'));
+    });
+
+    it('counts the attempt that follows its return from the local queue as a retry', async () => {
+      let roundCount = 0;
+      const session = stubSession(async () => {
+        roundCount += 1;
+        return refusal(null);
+      });
+      const calls = contend(withoutJitter({ ...session, options: { ...session.options, retries: 1 } }), 2, {
+        places: 2,
+      });
+      await clock.tickAsync(10 * RETRY_MS);
+
+      expect(await calls).to.eql(['taken', 'taken']);
+      expect(roundCount).to.equal(2 * 2);
+    });
+  });
+
+  describe('that is subscribed to release notifications', () => {
+    let session: AcquireSession;
+    let roundCount: number;
+    let roundMs: number;
+    /** The position that the master gives the call in its wait queue. */
+    let position: number | null;
+    let hasEnded: boolean;
+
+    beforeEach(() => {
+      [roundCount, roundMs, position, hasEnded] = [0, 0, 0, false];
+      session = stubSession(async () => {
+        roundCount += 1;
+        if (roundMs > 0) await sleep(roundMs);
+        return refusal(position);
+      });
+      for (const { subscription } of session.masterSet.masters) Object.assign(subscription, { isSubscribed: true });
+    });
+    afterEach(() => session.localQueues.close());
+
+    async function start(options: LeaseOptions): Promise<void> {
+      const call = startCall(withoutJitter(session), options).tryAcquire();
+      // A call that is still waiting at the end of its test gets CLOSED.
+      call.then(() => (hasEnded = true)).catch(() => {});
+      await clock.tickAsync(0);
+    }
+
+    /** Reports a release, after which another waiter gets the lock first. */
+    async function notify(): Promise<void> {
+      const queue = session.localQueues.findNotified('', 'key') ?? expect.fail('no call is waiting');
+      queue.releaseMessages.add({}, 'key');
+      queue.first?.wake('ready');
+      await clock.tickAsync(0);
+    }
+
+    it('backs off while it has a position in the wait queue', async () => {
+      await start({ timeout: Infinity });
+      await clock.tickAsync(100 * RETRY_MS);
+
+      expect(roundCount).to.be.within(5, 8);
+    });
+
+    it('retries soon after a notified attempt only if that has left it without a position', async () => {
+      await start({ timeout: Infinity });
+      // After the fifth round, the next retry is seconds away.
+      while (roundCount < 5) await clock.tickAsync(RETRY_MS);
+      await notify();
+      await clock.tickAsync(RETRY_MS);
+      expect(roundCount).to.equal(6);
+
+      position = null;
+      await notify();
+      await clock.tickAsync(RETRY_MS);
+      expect(roundCount).to.equal(8);
+    });
+
+    it('keeps all its retries, however often it is notified', async () => {
+      await start({});
+      for (let count = 0; count < 10; count++) await notify();
+      expect([roundCount, hasEnded]).to.eql([1 + 10, false]);
+      await clock.tickAsync(WINDOW_MS);
+
+      expect([roundCount, hasEnded]).to.eql([1 + 10 + 3, true]);
+    });
+
+    it('sends no further round if its deadline has passed during a notified attempt', async () => {
+      await start({ timeout: RETRY_MS });
+      roundMs = 2 * RETRY_MS;
+      await notify();
+      await clock.tickAsync(roundMs);
+
+      expect([roundCount, hasEnded]).to.eql([2, true]);
     });
   });
 

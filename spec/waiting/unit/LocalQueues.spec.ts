@@ -125,6 +125,16 @@ describe('LocalQueues', () => {
       expect([a, b].map((waiter) => waiter.isContending)).to.eql([false, true]);
     });
 
+    it('promotes the next waiter even if a last attempt from behind the holder has failed', () => {
+      const [a, b, c] = joinWaiters(queues, ['a', 'b', 'c'], woken);
+      a.onAcquired(new FakeLease(1000));
+      b.queue.onAttemptFailed({ kind: 'taken', masterVotes: [] });
+      b.leave();
+      a.leave();
+
+      expect(c.isContending).to.equal(true);
+    });
+
     it('delays the promotion if the lease is extended', async () => {
       const [a] = joinWaiters(queues, ['a', 'b'], woken);
       const lease = FakeLease.grantTo(a, 50);
@@ -309,17 +319,20 @@ describe('LocalQueues', () => {
       const holder = queues.join(['key']);
       holder.onAcquired(lease);
       const next = queues.join(['key']);
-      await clock.tickAsync(5000);
+      await clock.tickAsync(2500);
+      queues.join(['key']).leave();
+      await clock.tickAsync(2500);
       expect(lease.verifyCount).to.equal(1);
       reply();
       await clock.tickAsync(0);
       expect(lease.verifyCount).to.equal(2);
 
       holder.leave();
-      next.leave();
       reply();
       await clock.tickAsync(5000);
+      next.leave();
       expect(lease.verifyCount).to.equal(2);
+      expect(queues.isBusy(['key']), 'the late reply has brought the holder back').to.equal(false);
       expect(clock.countTimers()).to.equal(0);
     });
 
