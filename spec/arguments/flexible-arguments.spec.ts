@@ -130,6 +130,14 @@ describe('The arguments of a call', () => {
     });
   }
 
+  it('cause no warning if release() gets none, or gets its options', async () => {
+    const mutex = (await open()).mutex('key');
+    await (await mutex.acquire()).release();
+    await (await mutex.acquire()).release({ keepFor: 1000 });
+
+    expect(warnings.filter((warning) => warning.startsWith('release() ignores'))).to.eql([]);
+  });
+
   it('cause no warning if close() rejects them, or if they are meant as a context', async () => {
     const lock = await open();
     await thrownBy(lock.close(untyped({ Drain: 5000 })), ConfigException, 'BAD_OPTION');

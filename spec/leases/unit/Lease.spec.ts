@@ -7,7 +7,7 @@ import { LeaseRounds, type LeaseSession } from '../../../lib/lease/LeaseRounds';
 import { Renewer } from '../../../lib/lease/Renewer';
 import { QuorumLock, type ExtendResult, type Validity } from '../../../lib/quorum/QuorumLock';
 import { RoundLimiter } from '../../../lib/quorum/RoundLimiter';
-import { releaseVerdict, Votes, type Verdict } from '../../../lib/quorum/Votes';
+import { GONE, GRANTED, releaseVerdict, Votes, type Verdict } from '../../../lib/quorum/Votes';
 import { Stopwatch, systemClock } from '../../../lib/runtime/Stopwatch';
 import { votersAt } from '../../quorum/unit/voters';
 
@@ -22,15 +22,17 @@ class FakeRounds extends LeaseRounds {
   readonly calls: string[] = [];
   readonly #pendingExtensions: ((extended: ExtendResult) => void)[] = [];
   verdict: Verdict = 'granted';
+  /** The votes of each successful extension. The spec may cast them after the extension has ended. */
+  readonly extensionVotes = new Votes(votersAt(['m:0']), 1, releaseVerdict);
   /** Settles the pending verification. */
   settleVerification: (isLost: boolean) => void = () => {};
 
-  constructor() {
+  constructor(readonly renewer = new Renewer()) {
     super(
       {
         localQueues: new LocalQueues(),
         roundLimiter: new RoundLimiter(),
-        renewer: new Renewer(),
+        renewer,
       } as unknown as LeaseSession,
       null,
       null,
@@ -47,7 +49,7 @@ class FakeRounds extends LeaseRounds {
             ? {
                 kind: 'extended',
                 validity: { stopwatch, ttlMs, validityMs: this.validityMs(ttlMs) },
-                votes: new Votes(votersAt(['m:0']), 1, releaseVerdict),
+                votes: this.extensionVotes,
               }
             : result,
         ),
@@ -367,6 +369,33 @@ describe('A lease', () => {
       expect(rounds.calls).to.eql(['extend 3000', 'lost']);
     });
 
+    for (const [title, ttlMs, vote, isReleased] of [
+      ['is released at its expiry if a master has missed a shortening', TTL_MS / 2, GONE, true],
+      ['is left to expire if every master has confirmed a shortening', TTL_MS / 2, GRANTED, false],
+      ['is left to expire if a master has missed a longer TTL', 2 * TTL_MS, GONE, false],
+    ] as const) {
+      it(title, async () => {
+        void lease.extend(ttlMs);
+        await flushPromises();
+        await rounds.settleExtension('extended');
+        rounds.extensionVotes.cast(0, vote);
+        await clock.tickAsync(ttlMs);
+
+        expect(rounds.calls.includes('lost')).to.equal(isReleased);
+      });
+    }
+
+    it('does not bring its next renewal forward by a renewal', async () => {
+      rounds.renewer.add(lease, TTL_MS);
+      await clock.tickAsync(TTL_MS / 3);
+      await rounds.settleExtension('extended');
+      await clock.tickAsync(TTL_MS / 4);
+      expect(rounds.calls).to.have.lengthOf(1);
+      await clock.tickAsync(TTL_MS / 10);
+
+      expect(rounds.calls).to.have.lengthOf(2);
+    });
+
     it('is lost when the masters no longer hold it', async () => {
       const { signal } = lease;
       const extending = codeOf(lease.extend(3000));
@@ -463,6 +492,8 @@ describe('A lease', () => {
       const releasing = lease.release();
       expect(lease.isValid()).to.equal(false);
       await releasing;
+      // An expiry timer that is started afterwards must not end the lease a second time.
+      lease.watchExpiry();
       clock.tick(5000);
 
       expect(signal.aborted).to.equal(false);
