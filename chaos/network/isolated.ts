@@ -48,7 +48,7 @@ async function main(run: Run): Promise<void> {
   for (const { steps, ...fault } of [NO_FAULT, ...scenario.faults]) {
     console.log(fault.title);
     const fromMs = nowMs();
-    for (const step of steps) await perform(step, hosts, run.folder);
+    for (const step of steps) await perform(step, hosts, run);
     log.write({ ...fault, fromMs, toMs: nowMs() });
   }
   await Promise.all(hosts.clients.map((host) => host.stop('SIGTERM')));
@@ -80,7 +80,7 @@ async function startClient(host: Host, index: number, masters: readonly Host[], 
   if (!child.connected) throw new Error(`${host.name} exited at its start.`);
 }
 
-async function perform(step: Step, { bridge, masters, clients }: Hosts, folder: string): Promise<void> {
+async function perform(step: Step, { bridge, masters, clients }: Hosts, run: Run): Promise<void> {
   switch (step.act) {
     case 'drop':
       bridge.setRules(step.rules);
@@ -90,7 +90,7 @@ async function perform(step: Step, { bridge, masters, clients }: Hosts, folder: 
       const restarted = masters.filter((_, index) => step.masters.includes(index));
       await Promise.all(restarted.map((host) => host.stop('SIGKILL')));
       await sleep(step.forMs);
-      await Promise.all(restarted.map((host) => startMaster(host, folder)));
+      await Promise.all(restarted.map((host) => startMaster(host, run)));
       return;
     }
     case 'pause':
