@@ -82,7 +82,7 @@ export type LockEvent =
   | (LockFields & { readonly kind: 'lost'; readonly why: string })
   /** `forceRelease` took a lock away from its holder. */
   | (LockFields & { readonly kind: 'forced'; readonly owner: string })
-  /** A lock was released too late: it had expired, or another client had already acquired it. */
+  /** A release found that the lock had expired, or that a quorum no longer held it. */
   | (LockFields & { readonly kind: 'gone'; readonly how: 'expired' | 'taken' })
   /** A sample, or null when the lock stops reporting gauges. */
   | { readonly kind: 'gauges'; readonly gauges: Gauges | null };
