@@ -19,10 +19,11 @@ const OPTIONS = JSON.stringify({ ...GENEROUS_TIMEOUTS, ttl: 600_000, restart_gua
 
 /**
  * Defines `work`, which lasts until after the signal, and `charge`, whose callers queue for one lock to do it. All but the first
- * are still waiting when the shutdown begins.
+ * are still waiting when the shutdown begins. A SIGINT comes twice, as it does if `npm start` passes on the terminal's Ctrl+C.
  */
 const WORK = `
 const signalled = new Promise((resolve) => process.once('SIGTERM', resolve).once('SIGINT', resolve));
+process.once('SIGINT', () => setImmediate(() => process.kill(process.pid, 'SIGINT')));
 const work = () => signalled.then(() => new Promise((resolve) => setTimeout(resolve, 100, 'paid')));
 const charge = (lock) => {
   console.log('called');
@@ -177,9 +178,9 @@ describe('The recipe for shutting down', function () {
       const container = `
         const container = {
           run: () => process.on('SIGINT', () => process.exit(1)),
-          close: (context) => lock.close(context),
+          close: (context) => work().then(() => lock.close(context)),
         };`;
-      start(createLock(), container, recipeOn('docs/pip-services.md'), "await lock.mutex('account').acquire();");
+      start(createLock(), container, recipeOn('docs/pip-services.md'), WORK, "await lock.mutex('account').acquire();");
 
       expect(await stopWith(signal), output).to.equal(0);
     });
