@@ -13,6 +13,7 @@ import type { RedisClient } from '../config/RedisLockConfig';
 interface QueueingClient extends RedisClient {
   /** A client of the `redis` package has no status. `redlock` 5 does not work with it, so no program relies on its queue. */
   readonly status?: string;
+  readonly isCluster?: boolean;
   /** The only sign that a client of `ioredis` 5 was closed while it was reconnecting, because its status does not change. */
   readonly manuallyClosing?: boolean;
   /** How often the client has tried to reconnect in this outage. It stays 0 in a `lazyConnect` client that was never used. */
@@ -20,37 +21,51 @@ interface QueueingClient extends RedisClient {
   readonly options?: {
     readonly enableOfflineQueue?: boolean;
     readonly retryStrategy?: unknown;
+    readonly clusterRetryStrategy?: unknown;
     readonly commandTimeout?: number;
+    readonly socketTimeout?: number;
     readonly maxRetriesPerRequest?: number | null;
   };
 }
 
 /**
- * Starts to watch the clients.
- *
  * @param attemptCount how many commands `redlock` would send through each client, each after the previous one has failed
- * @returns a function that says whether a majority of the clients would still be keeping one of those commands
+ * @returns a function that says whether a majority of the clients would still be keeping one of those commands. Its argument
+ *   is whether the library can reach none of its masters
  */
-export function watchClients(clients: ReadonlySet<RedisClient>, attemptCount: number): () => boolean {
+export function watchClients(clients: ReadonlySet<RedisClient>, attemptCount: number): (isCutOff?: boolean) => boolean {
   const startedMs = performance.now();
   const watched = [...clients].map((client: QueueingClient) => ({ client, earlierFlushes: flushCountOf(client) }));
-  return () =>
+  return (isCutOff = false) =>
     isMajority(watched, ({ client, earlierFlushes }) => {
-      const timeouts = Math.floor((performance.now() - startedMs) / (client.options?.commandTimeout ?? Infinity));
-      const flushes = flushCountOf(client) - earlierFlushes;
-      return acceptsCommands(client) && Math.max(timeouts, flushes) < attemptCount;
+      const timeouts = Math.floor((performance.now() - startedMs) / commandLifetimeMs(client));
+      const failures = Math.max(timeouts, flushCountOf(client) - earlierFlushes);
+      return acceptsCommands(client, isReady(client, isCutOff)) && failures < attemptCount;
     });
 }
 
 /** Whether a majority of the clients is connected. A client does not notice that its server has fallen silent. */
-export function areConnected(clients: ReadonlySet<RedisClient>): boolean {
-  return isMajority([...clients], ({ status }: QueueingClient) => status === 'ready');
+export function areConnected(clients: ReadonlySet<RedisClient>, isCutOff = false): boolean {
+  return isMajority([...clients], (client) => isReady(client, isCutOff));
+}
+
+/** An idle Cluster client stays `ready` after all of its nodes have gone, because it notices that only at its next command. */
+function isReady({ status, isCluster }: QueueingClient, isCutOff: boolean): boolean {
+  return status === 'ready' && !(isCluster === true && isCutOff);
 }
 
 /** Whether the client would send a new command, or queue it until it has reconnected. */
-function acceptsCommands({ status, manuallyClosing, options }: QueueingClient): boolean {
+function acceptsCommands({ status, manuallyClosing, options }: QueueingClient, isConnected: boolean): boolean {
   if (status === undefined || status === 'end' || manuallyClosing === true) return false;
-  return status === 'ready' || (options?.enableOfflineQueue !== false && options?.retryStrategy !== null);
+  const reconnects = options?.retryStrategy !== null && options?.clusterRetryStrategy !== null;
+  return isConnected || (options?.enableOfflineQueue !== false && reconnects);
+}
+
+/** When a command for a silent server would fail. At each `socketTimeout`, the client would reconnect and use up one retry. */
+function commandLifetimeMs({ status, options = {} }: QueueingClient): number {
+  const tries = (options.maxRetriesPerRequest ?? -1) + 1;
+  const silenceMs = status === 'ready' && tries > 0 ? tries * (options.socketTimeout ?? Infinity) : Infinity;
+  return Math.min(options.commandTimeout ?? Infinity, silenceMs);
 }
 
 /**

@@ -25,6 +25,16 @@ describe('Watching the clients of a Redlock', () => {
     });
   }
 
+  it('treats a ready Cluster client as reconnecting while no master can be reached', () => {
+    const cluster = (options: object) => new Set([clientWith({ status: 'ready', isCluster: true, options })]);
+    const settings = [{}, { enableOfflineQueue: false }, { clusterRetryStrategy: null }];
+
+    expect(settings.map((options) => watchClients(cluster(options), 1)(true))).to.eql([true, false, false]);
+    expect(settings.map((options) => watchClients(cluster(options), 1)(false))).to.eql([true, true, true]);
+    expect([true, false].map((isCutOff) => areConnected(cluster({}), isCutOff))).to.eql([false, true]);
+    expect(areConnected(setOf('ready'), true)).to.equal(true);
+  });
+
   it('follows the majority', () => {
     expect(watchClients(setOf('ready', 'reconnecting', 'end'), 1)()).to.equal(true);
     expect(watchClients(setOf('ready', 'end'), 1)()).to.equal(false);
@@ -56,5 +66,16 @@ describe('Watching the clients of a Redlock', () => {
     const waitsAt = (ms: number): boolean => now.returns(ms) && wouldWait();
 
     expect([3_499, 3_500].map(waitsAt)).to.eql([true, false]);
+  });
+
+  it("ends when a silent server would have used up the client's retries through its socketTimeout", () => {
+    const now = stub(performance, 'now').returns(0);
+    const watch = (status: string, maxRetriesPerRequest: number | null) =>
+      watchClients(new Set([clientWith({ status, options: { socketTimeout: 500, maxRetriesPerRequest } })]), 3);
+    const watches = [watch('ready', 1), watch('ready', null), watch('reconnecting', 1)];
+    const waitsAt = (ms: number): boolean[] => now.returns(ms) && watches.map((wouldWait) => wouldWait());
+
+    expect(waitsAt(2_999)).to.eql([true, true, true]);
+    expect(waitsAt(3_000)).to.eql([false, true, true]);
   });
 });
