@@ -29,7 +29,7 @@ export function warnIfTtlTooLong(
   if (ttlMs <= restartGuardMs || restartGuardMs === 0) return;
   // The TTL of a run marker is the period of its job, so the caller could not follow this advice.
   if (isRunMarker(keys)) return;
-  const problem = `A TTL or keepFor of ${ttlMs} ms is longer than options.restart_guard (${restartGuardMs} ms).`;
+  const problem = `A keepFor or TTL of ${ttlMs} ms is longer than options.restart_guard (${restartGuardMs} ms).`;
   // A `keepFor` arrives here as the TTL of a last extension. Nothing renews it, so `autoRenew` is no remedy for it.
   const advice =
     'Instead of a long TTL, use a shorter one with autoRenew. ' +

@@ -73,7 +73,7 @@ describe('Warnings about a TTL', () => {
       const lease = await lock.mutex(`cooldown/${count}`, { ttl: 60_000 }).acquire();
       await lease.release({ keepFor: 90_000 });
 
-      expect(warnings.at(-1)).to.match(/keepFor of 90000 ms.*For a keepFor, [^.]*options\.restart_guard/);
+      expect(warnings.at(-1)).to.match(/keepFor or TTL of 90000 ms.*For a keepFor, [^.]*options\.restart_guard/);
     }
   });
 
