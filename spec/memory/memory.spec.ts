@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { ConfigException, ConflictException, InvalidStateException } from 'pip-services4-commons-node';
-import { useFakeTimers, type SinonFakeTimers } from 'sinon';
+import { restore, stub, useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { bundle } from '../support/typescript';
 import { collectWarnings, LONG, thrownBy, useLocks } from '../support/locks';
 
@@ -121,7 +121,7 @@ describe('A lock on memory://', () => {
     beforeEach(() => {
       clock = useFakeTimers();
     });
-    afterEach(() => clock.restore());
+    afterEach(() => restore());
 
     it('expires after its TTL', async () => {
       const [first, second] = [await open(), await open()];
@@ -155,6 +155,8 @@ describe('A lock on memory://', () => {
     });
 
     it('can be closed after the real timers are restored, while a fake timer is still due', async () => {
+      // A timer with a random delay could fire at the very end of the wait, and the call would then time out before the close.
+      stub(Math, 'random').returns(0.5);
       const [first, second] = [await open(), await open()];
       await first.acquireLock(null, 'key', LONG);
       const closed = thrownBy(second.acquireLock(null, 'key', LONG, 5000), InvalidStateException, 'CLOSED');
