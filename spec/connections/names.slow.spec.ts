@@ -93,7 +93,8 @@ describe('A master with a host name', () => {
     await until(() => lock.getStatus().masters[0]?.lastError?.includes('ENOTFOUND') === true, 'the name is missed');
   });
 
-  it('is followed to a new address that a slow resolver reports, although the old one still works', async () => {
+  /** Starts another server, which has the same port at 127.0.0.2. */
+  async function startSecondServer(): Promise<RedisServer> {
     const moved = await RedisServer.start();
     const relay = net.createServer((near) => {
       const far = net.connect(moved.port, '127.0.0.1');
@@ -105,14 +106,29 @@ describe('A master with a host name', () => {
       () => moved.stop(),
     );
     await once(relay.listen(server.port, '127.0.0.2'), 'listening');
+    return moved;
+  }
+  const locksOn = (lock: RedisLock, target: RedisServer): Promise<boolean> =>
+    lock.mutex('key').withLock(async () => (await target.command('EXISTS', 'key')) === 1);
+
+  it('is followed to a new address that a slow resolver reports, although the old one still works', async () => {
+    const moved = await startSecondServer();
     const lock = await open();
     Object.assign(resolver, { hosts: ['127.0.0.2'], delayMs: 2 * NODE_TIMEOUT_MS });
     await closeConnections();
 
-    await until(
-      () => lock.mutex('key').withLock(async () => (await moved.command('EXISTS', 'key')) === 1),
-      'it has moved',
-    );
+    await until(() => locksOn(lock, moved), 'it has moved');
+  });
+
+  it('is followed to a new address once the resolver is back, if the connection relied on the last answer', async () => {
+    const moved = await startSecondServer();
+    const lock = await open();
+    resolver.errorCode = 'EAI_AGAIN';
+    await closeConnections();
+    await until(() => locksOn(lock, server), 'it has reconnected to the last address');
+    Object.assign(resolver, { hosts: ['127.0.0.2'], errorCode: null });
+
+    await until(() => locksOn(lock, moved), 'it has moved');
   });
 
   it('is reached at its last address if the others are silent, however long Node would try each', async () => {
