@@ -37,7 +37,7 @@ export class Warnings {
     });
   }
 
-  /** Call this once it is clear that the job is not being skipped: when it starts, or when the command fails. */
+  /** Call this once it is clear that this is no healthy skip: when the job starts, an outage lasts, or the command fails. */
   readonly stopHoldingBack = (): void => {
     for (const message of this.#heldBack ?? []) log(message);
     this.#heldBack = null;

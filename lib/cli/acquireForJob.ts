@@ -16,12 +16,12 @@ const REPORT_WAIT_AFTER_MS = 1_000;
 /** How often a host that waits for the next period checks the run marker, which an operator may release early. */
 const MARKER_POLL_MS = 1_000;
 
-/** The lock that the command line asks for. The command line alone decides how long the command waits for it. */
+/** The lock that the command line asks for. */
 export function lockerFor(lock: RedisLock, request: RunRequest, signal: AbortSignal): Locker {
   const { key, ttlMs, fencing, places, shared } = request;
   const options = { ttl: ttlMs, autoRenew: true, fencing, signal };
-  if (places !== null) return lock.semaphore(key, places, options).withoutRetryLimit();
-  return (shared ? lock.readWriteLock(key, options).read : lock.mutex(key, options)).withoutRetryLimit();
+  if (places !== null) return lock.semaphore(key, places, options);
+  return shared ? lock.readWriteLock(key, options).read : lock.mutex(key, options);
 }
 
 /**
@@ -31,11 +31,12 @@ export function lockerFor(lock: RedisLock, request: RunRequest, signal: AbortSig
  */
 export async function acquireForJob(
   lock: RedisLock,
+  locker: Locker,
   request: RunRequest,
   once: RunOnce | null,
   signal: AbortSignal,
 ): Promise<Lease> {
-  if (once === null) return acquireLock(lock, lockerFor(lock, request, signal), request, request.timeoutMs, signal);
+  if (once === null) return acquireLock(lock, locker, request, request.timeoutMs, signal);
   const { job, marker } = once;
   const deadlineMs = performance.now() + request.timeoutMs;
   let hasRun = false;
