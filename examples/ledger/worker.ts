@@ -3,17 +3,13 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { nowMs } from '../../chaos/clock';
-import { ConfigParams, ErrorCode, RedisLock } from '../../lib';
+import { ConfigParams, RedisLock } from '../../lib';
 import { append } from './ledger';
+import { TTL_MS } from './lockFile';
 import type { WorkerMessage } from './messages';
 
 /** Every worker locks the same key. */
 const KEY = 'ledger';
-/**
- * Much longer than an append, because the machine may be busy. The TTL frees a lock that is not released, because its
- * worker died or too few masters received the release.
- */
-const TTL_MS = 5_000;
 /** Much longer than the TTL, because many other workers may get the lock first. */
 const TIMEOUT_MS = 30_000;
 
@@ -30,16 +26,15 @@ async function work(): Promise<void> {
       continue;
     }
     const requestedMs = nowMs();
-    await lock.acquireLock(name, KEY, TTL_MS, TIMEOUT_MS);
-    const fromMs = nowMs();
-    let toMs = fromMs;
-    let isReleased = false;
-    try {
+    // An append on a busy disk can take longer than the TTL. `withLock` renews the lock, and throws if it is lost all the same.
+    const mutex = lock.mutex(KEY, { ttl: TTL_MS, timeout: TIMEOUT_MS, context: name });
+    const { lease, fromMs, toMs } = await mutex.withLock(async (lease) => {
+      const fromMs = nowMs();
       await append(ledger, name, line);
-    } finally {
-      toMs = nowMs();
-      isReleased = await release(lock, name);
-    }
+      return { lease, fromMs, toMs: nowMs() };
+    });
+    // `withLock` has released the lease, so this call only reads the outcome for the report.
+    const isReleased = (await lease.release()).kind !== 'unconfirmed';
     await send({ kind: 'appended', waitMs: fromMs - requestedMs, fromMs, toMs, isReleased });
   }
   await send({ kind: 'done', masters: lock?.getStatus().masters ?? [] });
@@ -52,17 +47,6 @@ async function openLock(name: string, config: string): Promise<RedisLock> {
   lock.configure(ConfigParams.fromValue(JSON.parse(readFileSync(config, 'utf8'))));
   await lock.open(name);
   return lock;
-}
-
-/** Returns whether enough masters confirmed the release. If not, the lock expires after its TTL. */
-async function release(lock: RedisLock, name: string): Promise<boolean> {
-  try {
-    await lock.releaseLock(name, KEY);
-    return true;
-  } catch (error) {
-    if ((error as { readonly code?: unknown }).code === ErrorCode.NO_QUORUM) return false;
-    throw error;
-  }
 }
 
 function readArguments() {

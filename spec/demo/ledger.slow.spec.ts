@@ -6,7 +6,7 @@ import { connect } from 'node:net';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { PATIENT_MS, until } from '../support/until';
-import { TYPESCRIPT } from '../support/typescript';
+import { bundle, TYPESCRIPT } from '../support/typescript';
 
 const DEMO = join(__dirname, '../../examples/ledger/demo.ts');
 
@@ -32,6 +32,11 @@ describe('The ledger demo', function () {
   });
 
   const demo = (...args: readonly string[]) => (last = new DemoRun(folder, args));
+  /** Runs the demo with one append that lasts for twice the TTL. */
+  function demoWithSlowAppend(how: 'waiting' | 'blocked'): DemoRun {
+    const env = { NODE_OPTIONS: `--require "${bundle(join(__dirname, 'slowAppend.ts'))}"`, SLOW_APPEND: how };
+    return (last = new DemoRun(folder, ['--workers', '2', '--lines', '10'], env));
+  }
   /** The files that the demo left behind, apart from the tsx cache. */
   const leftovers = () => readdirSync(folder).filter((name) => !name.startsWith('tsx-'));
 
@@ -67,6 +72,21 @@ describe('The ledger demo', function () {
     for (const name of ['worker-4', 'master 5']) expect(svg).to.contain(`>${name}</text>`);
     rmSync(picture);
     expect(leftovers()).to.eql([]);
+  });
+
+  it('loses no line while one append lasts for twice the TTL', async () => {
+    const run = demoWithSlowAppend('waiting');
+    expect(await run.end(), run.output).to.eql({ code: 0, signal: null });
+
+    expect(run.errors).to.contain('slow append');
+    expect(run.reportRows().get('Lines written')).to.equal('20 of 20');
+  });
+
+  it('reports a lock that was lost because its worker was blocked', async () => {
+    const run = demoWithSlowAppend('blocked');
+    expect(await run.end()).to.eql({ code: 1, signal: null });
+
+    expect(run.reportRows().get('Failure')).to.match(/^worker-1: LOCK_LOST: /);
   });
 
   it('reports how many lines are lost without the lock', async () => {
@@ -135,9 +155,9 @@ class DemoRun {
   errors = '';
   readonly #closed: Promise<unknown>;
 
-  constructor(folder: string, args: readonly string[]) {
+  constructor(folder: string, args: readonly string[], env: NodeJS.ProcessEnv = {}) {
     this.child = spawn(process.execPath, [...TYPESCRIPT, DEMO, ...args], {
-      env: { ...process.env, TMPDIR: folder },
+      env: { ...process.env, ...env, TMPDIR: folder },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     this.child.stdout?.setEncoding('utf8').on('data', (text: string) => (this.output += text));
