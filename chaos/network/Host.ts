@@ -24,6 +24,8 @@ export class Host {
     this.#child = spawn('nsenter', [`--net=${NAMESPACES}/${this.name}`, program, ...args], {
       stdio: ['ignore', log, log, 'ipc'],
       detached: true,
+      // Redis 8 refuses to start with a locale that is not installed.
+      env: { ...process.env, LC_ALL: 'C' },
     });
     closeSync(log);
     return this.#child;
