@@ -4,7 +4,8 @@
 #   control the services through the docker-compose package, choose their own project name, and pass free ports in
 #   MASTER_n_PORT and arguments in MASTER_n_ARGS.
 # - `docker compose -f docker/docker-compose.test.yml run --rm tests` runs `npm test` itself in a container. That command
-#   downloads a redis-server there, for the specs that need a process of their own.
+#   downloads a redis-server there, for the specs that need a process of their own. The masters stay up afterwards, and block the
+#   ports of docker-compose.dev.yml, so finish with `docker compose -f docker/docker-compose.test.yml down -v`.
 #
 # The masters persist nothing unless MASTER_n_ARGS enables it. Persisted data goes to the image's anonymous volume, and
 # lasts until the container is removed.
