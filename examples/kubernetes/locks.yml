@@ -3,10 +3,12 @@
 # 1. Replace the three passwords in a copy of ../redis/users.acl, and store the result in a Secret:
 #    kubectl create secret generic locks-users --from-file=users.acl --from-literal=probe-password=PROBE_PASSWORD
 # 2. kubectl apply -f locks.yml
-# 3. Connect as the user `app` to locks-0.locks, locks-1.locks and locks-2.locks, with `key_prefix: 'app:'`.
+# 3. Connect as the user `app` to locks-0, locks-1 and locks-2, with `key_prefix: 'app:'`.
 #
 # Set `durable: true` in every service that uses these masters. Otherwise locking stops for a minute whenever two of them
 # restart together. With that setting, never restore a master's volume from a backup or snapshot.
+
+# The StatefulSet needs this headless Service. Its names, such as locks-0.locks, lead to the pods' changing addresses.
 apiVersion: v1
 kind: Service
 metadata:
@@ -16,6 +18,34 @@ spec:
   # Clients must be able to find a new pod before it counts as ready. See the readiness probe.
   publishNotReadyAddresses: true
   selector: { app: locks }
+  ports: [{ name: redis, port: 6379 }]
+---
+# Each master has its own Service, whose address stays the same when the pod is replaced. Never put several masters behind one.
+apiVersion: v1
+kind: Service
+metadata:
+  name: locks-0
+spec:
+  publishNotReadyAddresses: true
+  selector: { statefulset.kubernetes.io/pod-name: locks-0 }
+  ports: [{ name: redis, port: 6379 }]
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: locks-1
+spec:
+  publishNotReadyAddresses: true
+  selector: { statefulset.kubernetes.io/pod-name: locks-1 }
+  ports: [{ name: redis, port: 6379 }]
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: locks-2
+spec:
+  publishNotReadyAddresses: true
+  selector: { statefulset.kubernetes.io/pod-name: locks-2 }
   ports: [{ name: redis, port: 6379 }]
 ---
 apiVersion: apps/v1
@@ -78,8 +108,9 @@ spec:
               # redis-cli also exits with 0 after an error reply such as LOADING, so the probe looks for PONG.
               command: [sh, -c, 'REDISCLI_AUTH=$PROBE_PASSWORD redis-cli --user probe ping | grep -q PONG']
             # Once this pod is ready, a rollout or a node drain may stop the next one. Clients must have reached this pod
-            # by then, but it has a new IP address, and the cluster's DNS may serve the old one for 30 s. minReadySeconds
-            # is no substitute, because drains ignore it, and so do rollouts of parallel pods in older Kubernetes versions.
+            # by then, and have restored its locks if it lost them. For a client that uses a name like locks-0.locks, the
+            # cluster's DNS may serve the old address for 30 s. minReadySeconds is no substitute, because drains ignore it,
+            # and so do rollouts of parallel pods in older Kubernetes versions.
             initialDelaySeconds: 35
             periodSeconds: 2
           volumeMounts:

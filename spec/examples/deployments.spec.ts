@@ -102,6 +102,20 @@ describe('examples/kubernetes/locks.yml', () => {
     });
   });
 
+  it('gives each pod a Service with an address of its own, which leads to it before the probe passes', () => {
+    const services = documents
+      .filter((item) => item.get('kind') === 'Service')
+      .map((item) => item.toJS() as { metadata: { name: string }; spec: object });
+    const specOf = (name: string): object | undefined => services.find(({ metadata }) => metadata.name === name)?.spec;
+
+    expect(specOf('locks')).to.include({ clusterIP: 'None' });
+    for (const name of ['locks-0', 'locks-1', 'locks-2']) {
+      const selector = { 'statefulset.kubernetes.io/pod-name': name };
+      expect(specOf(name)).to.deep.include({ selector, publishNotReadyAddresses: true });
+      expect(specOf(name)).not.to.have.property('clusterIP');
+    }
+  });
+
   it('replaces a pod while another one is down', () => {
     expect(spec.podManagementPolicy).to.equal('Parallel');
   });
