@@ -54,6 +54,7 @@ describeOnMasters('Closing the component', (fixture) => {
     await Promise.all([lock.close('shutdown', { drain: 20 }), lock.releaseLock('job', 'quick')]);
 
     expect(warnings()).to.have.lengthOf(1);
+    expect(logged.filter((message) => message.includes('drain'))).to.deep.equal(warnings());
     expect(warnings()[0]).to.include('"slow"').and.not.include('quick').and.not.include('more');
   });
 
