@@ -39,7 +39,8 @@ export function watchClients(clients: ReadonlySet<RedisClient>, attemptCount: nu
   return (isCutOff = false) =>
     isMajority(watched, ({ client, earlierFlushes }) => {
       const timeouts = Math.floor((performance.now() - startedMs) / commandLifetimeMs(client));
-      const failures = Math.max(timeouts, flushCountOf(client) - earlierFlushes);
+      // A Cluster client ignores these limits among its own options, although programs often put them there.
+      const failures = client.isCluster === true ? 0 : Math.max(timeouts, flushCountOf(client) - earlierFlushes);
       return acceptsCommands(client, isReady(client, isCutOff)) && failures < attemptCount;
     });
 }

@@ -35,6 +35,18 @@ describe('Watching the clients of a Redlock', () => {
     expect(areConnected(setOf('ready'), true)).to.equal(true);
   });
 
+  for (const options of [{ maxRetriesPerRequest: 3 }, { commandTimeout: 1_000 }]) {
+    it(`ignores ${Object.keys(options).join()} among the options of a Cluster client, as ioredis does`, () => {
+      const now = stub(performance, 'now').returns(0);
+      const clients = [true, false].map((isCluster) => clientWith({ isCluster, options }));
+      const watches = clients.map((client) => watchClients(new Set([client]), 1));
+      for (const client of clients) client.retryAttempts = 10;
+      now.returns(5_000);
+
+      expect(watches.map((wouldWait) => wouldWait())).to.eql([true, false]);
+    });
+  }
+
   it('follows the majority', () => {
     expect(watchClients(setOf('ready', 'reconnecting', 'end'), 1)()).to.equal(true);
     expect(watchClients(setOf('ready', 'end'), 1)()).to.equal(false);
