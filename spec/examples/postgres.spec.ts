@@ -1,53 +1,16 @@
-import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
-import { chmodSync, mkdtempSync, readFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { expect } from 'chai';
-import { Pool } from 'pg';
 import { updateReport } from '../../examples/fencing/postgres';
 import type { RedisLock } from '../../lib';
 import { useLocks, useMasters } from '../support/locks';
-import { onProcessExit } from '../support/onProcessExit';
-import { removeFolder } from '../support/removeFolder';
 import { PATIENT_MS, until } from '../support/until';
-import { findProgram, ROOT } from './programs';
-
-/** PostgreSQL refuses to run as root, so root runs it as the user `nobody`. */
-const ACCOUNT = process.getuid?.() === 0 ? { uid: 65534, gid: 65534 } : {};
-
-/** Starts a server that listens only on a socket in the folder. */
-function startPostgres(folder: string): ChildProcess {
-  const options = { ...ACCOUNT, cwd: folder, stdio: 'pipe' } as const;
-  const initArgs = ['--pgdata=data', '--username=example', '--auth=trust', '--no-locale', '--no-sync'];
-  execFileSync(findProgram('initdb', 'postgresql'), initArgs, options);
-  const args = ['-D', 'data', '-k', folder, '-p', '5432', '-c', 'listen_addresses=', '-c', 'fsync=off'];
-  return spawn(findProgram('postgres', 'postgresql'), args, { ...options, stdio: 'ignore' });
-}
+import { usePostgres } from './postgres';
 
 describe('examples/fencing/postgres.ts on PostgreSQL', () => {
   const masters = useMasters(3);
   const locks = useLocks(Infinity);
-  let server: ChildProcess | undefined;
-  let db: Pool;
+  const db = usePostgres('examples/fencing/postgres.ts');
 
-  before(async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'postgres-'));
-    onProcessExit(() => removeFolder(folder));
-    if ('uid' in ACCOUNT) chmodSync(folder, 0o703);
-    db = new Pool({ host: folder, port: 5432, user: 'example', database: 'postgres' });
-    server = startPostgres(folder);
-    onProcessExit(() => server?.kill('SIGQUIT'));
-    await until(async () => (await db.query('SELECT 1')).rowCount === 1, 'PostgreSQL responds', PATIENT_MS);
-    await db.query(
-      /CREATE TABLE .*;/.exec(readFileSync(join(ROOT, 'examples/fencing/postgres.ts'), 'utf8'))?.[0] ?? '',
-    );
-  });
   beforeEach(() => db.query("TRUNCATE reports; INSERT INTO reports VALUES ('17', 'start')"));
-  after(async () => {
-    await db.end();
-    if (server?.kill('SIGTERM')) await once(server, 'exit');
-  });
 
   const open = locks.opener(masters);
   const storedBody = async () => (await db.query<{ body: string }>('SELECT body FROM reports')).rows[0]?.body;

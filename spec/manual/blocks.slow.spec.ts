@@ -52,7 +52,8 @@ const blocks = [...printed.map(completed), ...EXAMPLES];
 const firstLineOf = ({ text }: Block): string => text.split('\n')[0] ?? '';
 const isIn = (language: string) => (block: Block) => block.language === language;
 
-const isProgram = isIn('ts');
+/** A program that needs PostgreSQL is only compiled here, and `check:examples` runs it. */
+const isProgram = (block: Block): boolean => block.language === 'ts' && !block.text.includes("from 'pg'");
 
 /** The output that a block documents: the comments after its `console.log(...);` calls. */
 function documentedOutput({ text }: Block): readonly string[] {

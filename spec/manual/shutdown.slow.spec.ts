@@ -106,6 +106,47 @@ describe('The recipe for shutting down', function () {
     return replaced(recipe, '() => pay(data)', 'work');
   }
 
+  const leader = (): string => replaced(blockWith('docs/jobs.md', 'campaign(').text, "'billing'", "'account'");
+
+  it('a leader that outlasts the drain is reported, and gets no time to work without its lock', async () => {
+    const stuck = `$&
+      await new Promise((resolve) => (signal.onabort = resolve));
+      await lock.close();
+      console.log(await sleep(900, 'late write'));`;
+    start(createLock(), replaced(leader(), "console.log('leading');", stuck));
+    await printed('leading');
+
+    expect(await stopWith('SIGTERM'), output).to.equal(0);
+    expect(output)
+      .to.match(/"account".*drain/)
+      .and.not.include('late write');
+  });
+
+  /** Each handler that waits without a limit, with something to close that never finishes. */
+  const NEVER_CLOSING: Readonly<Record<string, () => readonly string[]>> = {
+    'node:http': () => [
+      createLock(),
+      'const server = { close() {}, closeIdleConnections() {} };',
+      recipeOn('docs/locks.md'),
+    ],
+    Fastify: () => [createLock(), partBefore(recipeOn('docs/recipes.md'), '// A real service'), 'app.close = hang;'],
+    BullMQ: () => [workerIn('bullmq.mts'), 'worker.close = hang;'],
+    'Pip.Services': () => [
+      createLock(),
+      'const container = { run() {}, close: hang };',
+      recipeOn('docs/pip-services.md'),
+    ],
+  };
+  for (const [name, parts] of Object.entries(NEVER_CLOSING)) {
+    it(`a later Ctrl+C ends a shutdown of ${name} that hangs`, async () => {
+      start('const hang = () => new Promise(() => {});', ...parts(), "console.log('started');");
+      await printed('started');
+      await until(() => !child.kill('SIGINT'), 'the process exits');
+
+      expect(child.signalCode, output).to.equal('SIGINT');
+    });
+  }
+
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     it(`a server of node:http answers the requests on its keep-alive connections, and exits on ${signal}`, async () => {
       const port = await freePort();
@@ -166,11 +207,12 @@ describe('The recipe for shutting down', function () {
       expect(output).to.include('paid').and.not.include('CLOSED');
     });
 
-    it(`a leader gives up its lock, and exits on ${signal}`, async () => {
-      start(createLock(), replaced(blockWith('docs/jobs.md', 'campaign(').text, "'billing'", "'account'"));
+    it(`a leader gives up its lock, cleans up, and exits on ${signal}`, async () => {
+      start(createLock(), leader(), "console.log(await sleep(50, 'cleaned up'));");
       await printed('leading');
 
       expect(await stopWith(signal), output).to.equal(0);
+      expect(output).to.equal('leading\ncleaned up\n');
     });
 
     it(`a Pip.Services container releases its locks on ${signal}, and exits`, async () => {
