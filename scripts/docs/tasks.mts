@@ -49,6 +49,7 @@ export const EXPORTS: Tasks = {
     'RedisNodeConfig',
     'RedisClient',
     'RedisLockConfigSource',
+    'ConfigArgument',
     'FlatRedisLockConfig',
     'CloseOptions',
   ],

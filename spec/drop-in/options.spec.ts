@@ -35,6 +35,17 @@ describe('The options of a Redlock', () => {
     }
   });
 
+  it('need clients, and a URI in their place is explained at the first call, without its password', async () => {
+    const uri = `redis://user:secret@${server.host}:${server.port}`;
+    for (const clients of [[uri], uri, [client, uri], ['']]) {
+      const redlock = new Redlock(clients as never);
+      const error = (await redlock.acquire(['key'], LONG).catch((reason: unknown) => reason)) as Error;
+
+      expect(error).to.have.property('code', 'BAD_CONNECTION');
+      expect(error.message).to.include('clients').and.include('RedisLock').and.not.include('secret');
+    }
+  });
+
   for (const blank of ['', ' ']) {
     describe(`count as not set if they are "${blank}", so that`, () => {
       it('the settings have their defaults', () => {

@@ -122,6 +122,15 @@ describe('The TypeScript type of the configuration', function () {
     expect(programs.completionsAt('/*2*/', block)).to.have.members([...OPTION_KEYS, 'logger', 'counters']);
   });
 
+  it('does not bury the settings under the methods of ConfigParams', () => {
+    const text = `${HEAD}lock.configure({ /*1*/ }); new RedisLock({ /*2*/ });`;
+    const block: Block = { file: 'completed.md', language: 'ts', line: 1, text };
+
+    for (const cursor of ['/*1*/', '/*2*/']) {
+      expect(programs.completionsAt(cursor, block)).to.include('connections').and.not.include('getAsString');
+    }
+  });
+
   it('declares exactly the keys that the library reads', () => {
     const file = join(ROOT, 'lib', 'config', 'RedisLockConfig.ts');
     const source = ts.createSourceFile(file, ts.sys.readFile(file) ?? '', ts.ScriptTarget.Latest);
