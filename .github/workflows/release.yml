@@ -1,14 +1,22 @@
 # Publishes the package when a tag such as v1.2.0 is pushed. CONTRIBUTING.md describes the steps of a release.
 #
 # npm lets you name a trusted publisher only for a package that exists, so a maintainer publishes the first version by hand, and
-# then deletes these steps:
+# then deletes these steps, and the sentence about them in CONTRIBUTING.md:
 #
-# 1. In README.md, replace "not on npm yet" and the commands after it with `npm install pip-services4-redlock-node`. Remove
-#    "(unreleased)" from CHANGELOG.md, commit, and run .ci/run.
-# 2. Run `npm login` and `npm publish`, with two-factor authentication. This version has no provenance.
-# 3. In the package's settings on npm, add this repository, release.yml and the environment `npm` as the trusted publisher, and
+# 1. Create a public repository. If its address is not the one in package.json, replace that address and the site's in the files
+#    that `git grep -lE 'github.com/pip-services4/|pip-services4.github.io'` lists. The links on npm and the provenance of later
+#    versions depend on it. In the repository's settings, set the source of Pages to "GitHub Actions", and enable private
+#    vulnerability reporting, which is the only contact in SECURITY.md.
+# 2. In README.md, replace the sentence with "not on npm yet" and its code block by a sentence with
+#    `npm install pip-services4-redlock-node`, and remove that block from NOT_RUN in spec/manual/blocks.slow.spec.ts. In
+#    docs/command.md, replace "the packed tarball" with the package's name. Remove "(unreleased)" from CHANGELOG.md.
+# 3. Commit and push `main`. Wait until the workflows CI and Pages have passed, because a published version cannot be replaced.
+#    Then update what README.md and docs/internals/known-issues.md say about the tested systems, and commit that too.
+# 4. Run `npm ci`, `npm login` and `npm publish`, with two-factor authentication. This version has no provenance.
+# 5. In the package's settings on npm, add this repository, release.yml and the environment `npm` as the trusted publisher, and
 #    select `npm publish` under "Allowed actions". Under "Publishing access", disallow tokens.
-# 4. Run `git tag -a v1.0.0 -m 1.0.0` and `git push --follow-tags`. Cancel the workflow that starts, because that version is published.
+# 6. Run `git tag -a v1.0.0 -m 1.0.0` and `git push --follow-tags`. Cancel the workflow Release, because that version is published.
+# 7. Do step 4 of "Releasing" in CONTRIBUTING.md, so that the specs test later changes against this version.
 name: Release
 
 on:
@@ -24,7 +32,7 @@ jobs:
 
   # The build runs development dependencies, so it is kept out of the job that may publish.
   pack:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 10
     steps:
       - uses: actions/checkout@v7
@@ -48,7 +56,7 @@ jobs:
 
   publish:
     needs: [ci, pack]
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 10
     environment: npm
     permissions:
