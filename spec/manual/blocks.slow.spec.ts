@@ -20,6 +20,10 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
   ['redlock run deploy --timeout 10m -- ./deploy.sh', 'likewise'],
   ['REDLOCK_CONNECTIONS=redis://127.0.0.1:6381,redis://127.0.0.1:6382,redis://127.0.0.1:6383', 'likewise'],
   ['connections: redis://a:6379,redis://b:6379,redis://c:6379', 'a test below parses it'],
+  [
+    '- descriptor: pip-services:lock:redlock:default:1.0',
+    'check:pip-services lets the real framework fill in this template',
+  ],
   ['npm ci && npm run demo', 'the demo has specs of its own'],
   ['npm ci && npm test', '.ci/run runs it'],
   [

@@ -15,6 +15,8 @@ export interface Application {
   readonly containerClass: string;
   /** Runs `container`, and handles the signals. */
   readonly startup: string;
+  /** The variables that the configuration refers to. */
+  readonly variables: NodeJS.ProcessEnv;
 }
 
 /**
@@ -38,6 +40,7 @@ class Jobs {
       const context = Context.fromTraceId(command);
       if (command === 'start') this.job = this.work(context, key);
       if (command === 'finish') this.finish();
+      if (command === 'quorum') console.log('quorum: ' + this.lock.getStatus().quorum);
       if (command === 'try') console.log(line + ': ' + (await this.lock.tryAcquireLock(context, key, TTL)));
     });
   }
@@ -78,7 +81,8 @@ export class ContainerProcess {
     const folder = mkdtempSync(join(project, 'container-'));
     writeFileSync(join(folder, 'config.yml'), application.yaml);
     writeFileSync(join(folder, 'main.mjs'), programOf(application));
-    this.child = spawn(process.execPath, ['main.mjs', '--config', 'config.yml'], { cwd: folder });
+    const env = { ...process.env, ...application.variables };
+    this.child = spawn(process.execPath, ['main.mjs', '--config', 'config.yml'], { cwd: folder, env });
     const unhook = onProcessExit(() => this.kill('SIGKILL'));
     this.child.stdout.on('data', (chunk) => (this.output += String(chunk)));
     this.child.stderr.on('data', (chunk) => (this.errors += String(chunk)));

@@ -46,13 +46,17 @@ function blockWith(text: string): string {
   return block?.text ?? assert.fail(`${MANUAL.file} has no block with ${text}`);
 }
 
-function startContainer({ masters, entry, isLockFirst }: Scenario): ContainerProcess {
+function startContainer(
+  { masters, entry, isLockFirst }: Omit<Scenario, 'signal'>,
+  variables: NodeJS.ProcessEnv = {},
+): ContainerProcess {
   const withPorts = (text: string): string =>
     text.replace(/\b638([123])\b/g, (_, digit: string) => String(masters[Number(digit) - 1]?.port));
   return new ContainerProcess(project, {
     yaml: [OTHER_COMPONENTS, ...(isLockFirst ? [withPorts(entry), JOBS] : [JOBS, withPorts(entry)])].join('\n'),
     containerClass: withPorts(blockWith('class MyProcess')),
     startup: blockWith('container.run('),
+    variables,
   });
 }
 
@@ -112,10 +116,42 @@ async function checkDefault(safeEntry: string, masters: readonly RedisServer[]):
   assert.deepEqual(outcome, { ...outcome, hadTwoHolders: true, isWarned: true });
 }
 
-async function withMasters(args: string[], action: (masters: readonly RedisServer[]) => Promise<void>): Promise<void> {
+/** Each master has its own password, with the characters that YAML or a template could change. */
+const awkwardPassword = (index: number): string => `&a"b\\n #c'/${index}`;
+
+async function checkEnvironment(masters: readonly RedisServer[]): Promise<void> {
+  const variables: NodeJS.ProcessEnv = {};
+  for (const [index, { port }] of masters.entries()) {
+    variables[`REDIS_URI_${'ABC'[index]}`] = `redis://127.0.0.1:${port}`;
+    variables[`PASSWORD_${'ABC'[index]}`] = awkwardPassword(index);
+  }
+  for (const QUORUM of ['3', undefined]) {
+    console.log(`masters and passwords from the environment, with QUORUM ${QUORUM ?? 'unset'}`);
+    const container = startContainer(
+      { masters, entry: blockWith('QUORUM'), isLockFirst: true },
+      { ...variables, QUORUM },
+    );
+    try {
+      await container.printed('Container my-app started');
+      container.send('quorum');
+      assert.equal(await container.printed('quorum: '), QUORUM ?? '2');
+      const key = `quorum-${QUORUM}`;
+      container.send(`start ${key}`);
+      await until(async () => (await countCopies(masters, key)) === 3, 'all three masters have the lock');
+    } finally {
+      container.kill('SIGKILL');
+      await container.ended();
+    }
+  }
+}
+
+async function withMasters(
+  argsOf: (index: number) => string[],
+  action: (masters: readonly RedisServer[]) => Promise<void>,
+): Promise<void> {
   const masters: RedisServer[] = [];
   try {
-    while (masters.length < 3) masters.push(await RedisServer.start({ args }));
+    while (masters.length < 3) masters.push(await RedisServer.start({ args: argsOf(masters.length) }));
     await action(masters);
   } finally {
     await Promise.all(masters.map((master) => master.stop()));
@@ -123,12 +159,17 @@ async function withMasters(args: string[], action: (masters: readonly RedisServe
 }
 
 async function checkContainers(): Promise<void> {
-  await withMasters([], async (masters) => {
-    await checkEntry('listed connections', blockWith('connections:'), masters);
-    await checkDefault(blockWith('connections:'), masters);
-  });
-  await withMasters(['--requirepass', PASSWORD], (masters) =>
-    checkEntry('discovery and a credential store', blockWith('discovery_key:'), masters),
+  await withMasters(
+    () => [],
+    async (masters) => {
+      await checkEntry('listed connections', blockWith('connections:'), masters);
+      await checkDefault(blockWith('connections:'), masters);
+    },
+  );
+  await withMasters((index) => ['--requirepass', awkwardPassword(index)], checkEnvironment);
+  await withMasters(
+    () => ['--requirepass', PASSWORD],
+    (masters) => checkEntry('discovery and a credential store', blockWith('discovery_key:'), masters),
   );
 }
 
