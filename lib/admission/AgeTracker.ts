@@ -112,7 +112,7 @@ export class AgeTracker {
   /**
    * An entry becomes `admitted` together with a heartbeat, and lapses when the incarnation ends. Its last heartbeat was
    * therefore written in this incarnation, which must be at least as old. Without this bound, a new process would
-   * quarantine masters that an earlier release has left idle.
+   * quarantine idle masters whose record has no start time.
    */
   #oldestAdmittedHeartbeatMs(state: GuardState): number {
     const admitted = Object.values(state.entries).filter((entry) => entry.status === 'admitted');
@@ -146,7 +146,7 @@ function collectStoredAges(state: GuardState, claim: string): ReadonlyMap<string
 
 /**
  * The time of the entry's last heartbeat on the master's clock, which the writer stores beside it as a receipt. It is
- * undefined if an older release wrote that heartbeat, because the receipt is then missing or belongs to an earlier one.
+ * undefined if the receipt is missing or belongs to an earlier heartbeat.
  */
 export function receiptTimeMs({ heartbeatReceipt: receipt, lastHeartbeat }: MembershipEntry): number | undefined {
   return receipt.heartbeatUptimeMs === lastHeartbeat.uptimeMs ? receipt.masterClockMs : undefined;

@@ -1,6 +1,6 @@
 /**
  * This process's crash vector: the merge of all vectors of its membership that it has read or written. It decides which
- * servers are superseded, and takes their votes away. `crashVector.ts` defines the terms.
+ * servers are superseded, and takes their votes away. `crashVector.ts` explains the mechanism.
  */
 import type { Master } from '../master/Master';
 import type { Ballot, CrashVector } from '../protocol/guardRecord';

@@ -111,8 +111,8 @@ export function toMasterView(reading: GuardReading, context: ViewContext): Maste
  * admission. Under the prefix-scoped id, the ballot alone is enough, because it is first written when the master has
  * the locks of that prefix.
  *
- * Earlier releases do not store that a master is waiting. So a master whose entry is not admitted counts as waiting until
- * that entry expires, or until its incarnation is older than the guard.
+ * A stored record may lack `joinedAtMs` although the master is waiting. So a master whose entry is not admitted counts
+ * as waiting until that entry expires, or until its incarnation is older than the guard.
  */
 function hasServed(state: GuardState, { id, prefixScopedId }: Membership, hasOutlivedGuard: boolean): boolean {
   const hasServedPrefix = prefixScopedId !== id && hasBallot(state, prefixScopedId);

@@ -94,7 +94,6 @@ export function withHeartbeat(state: GuardState, heartbeat: Heartbeat, change: E
   const entry: MembershipEntry = {
     ...previousEntry,
     ...heartbeat.settings,
-    // An entry that was created in early format 2 lists no members yet.
     members: membership.members,
     lastHeartbeat: timestamp,
     activeFor: { ageMs: Math.floor(heartbeat.activeForMs), ...timestamp },
@@ -135,7 +134,7 @@ function joinTimesToStore(state: GuardState, heartbeat: Heartbeat, entry: Member
 
 /**
  * Gives the last heartbeat of every entry a receipt: its time on the master's clock, from which any host can derive its
- * age. This includes the entries of other memberships, because older releases write no receipts, and the entries of a
+ * age. This includes the entries of other memberships, because a stored entry may lack a receipt, and the entries of a
  * membership that has stopped are exactly the ones that must expire.
  *
  * @param masterTimeOf returns the latest time on the master's clock at which a heartbeat can have been sent

@@ -3,8 +3,8 @@ import type { HostTimestamp } from '../protocol/guardRecord';
 
 /**
  * The current time on this host. It mainly serves to tell one heartbeat from the next, because ages are measured by the
- * masters' clocks and by the reader's own. The host id is empty, so that earlier releases do not compare the time with
- * their own clocks either.
+ * masters' clocks and by the reader's own. The format requires a host id. It is empty, so that no reader takes the
+ * timestamp for one of its own host and compares it with its own clocks.
  */
 export function hostTimestamp(): HostTimestamp {
   return { hostId: '', uptimeMs: Number(process.hrtime.bigint() / 1_000_000n), wallMs: Date.now() };

@@ -70,7 +70,8 @@ export interface LeaseOptions extends TryLeaseOptions {
    * until the lock is acquired. A configured `options.retries` can end a finite timeout early.
    *
    * Without a timeout, the call waits for `options.retries` × `options.retry_timeout`, about 300 ms by default. That time
-   * restarts whenever the lock changes hands.
+   * restarts whenever the lock changes hands. A nested `withLock` that re-enters a lock and waits for its turn behind
+   * another nested callback has no default limit.
    */
   readonly timeout?: number | null | undefined;
   /** Cancels the wait, which then throws the signal's reason. It has no effect once the call has returned the lock. */

@@ -1,8 +1,8 @@
 /**
  * Applies the TLS settings that the options of `redis` (node-redis) have in `socket`, beside a `rediss://` URL.
  *
- * Earlier releases ignored them, and the client tolerates some that the lock rejects in `tls`, such as a certificate
- * without a key. Such a setting stays unread and causes a warning, so that a configuration that has worked is not refused.
+ * The client tolerates some that the lock rejects in `tls`, such as a certificate without a key. Such a setting stays
+ * unread and causes a warning, so that a configuration that works for the client is not refused.
  */
 import { X509Certificate } from 'node:crypto';
 import type { UnreadFunctions } from './clientOptions';

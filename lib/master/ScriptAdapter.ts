@@ -3,7 +3,7 @@
  *
  * The user puts a hash tag in `key_prefix`. Wait queues, permits and reader indexes contain the lock's key, so they are
  * then in its slot already. That leaves the guard record, the pub/sub channels and the clock. Each of those is replaced
- * only if it cannot work as it is, so that processes of earlier releases keep sharing whatever they could use.
+ * only if it cannot work as it is, so that it stays shared with processes that use the standard name.
  * `connection/restrictions.ts` finds out which those are.
  */
 import { CHANNEL_PREFIX, CLOCK_KEY, GUARD_KEY, ROUTING_KEY } from '../storage/constants';

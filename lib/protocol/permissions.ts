@@ -17,7 +17,7 @@ import { LUA } from '../storage/scripts.generated';
 
 const TRIVIAL_SCRIPT = defineScript('return 1');
 
-/** Which parts of admission, the protection against masters that lose data, are in use. See `README.md`. */
+/** Which parts of admission, the protection against masters that lose data, are in use. */
 interface GuardUsage {
   /** Whether the guard record is used, which it is unless `options.restart_guard` is 0. */
   readonly isEnabled: boolean;

@@ -1,5 +1,5 @@
 /**
- * The names and numbers of the protocol, shared by TypeScript and Lua. `protocol/README.md` defines the terms.
+ * The names and numbers of the protocol, shared by TypeScript and Lua. docs/internals/protocol.md defines the terms.
  *
  * This file owns the names of the library's keys and channels. The fixed field names within a hash are literals in the
  * scripts, and are listed in `protocol/guardRecord.ts` and `lua/lib/readerIndex.lua`.
@@ -109,8 +109,8 @@ export const RESERVED_PREFIX = 'next:';
 export const INSTANCE_ID_LENGTH = 12;
 
 /**
- * Begins the id of an instance whose waiters send keepalives. The instances of early releases lack it. A waiter
- * keepalive is an expiring key (see `lua/lib/queueKeys.lua`).
+ * Begins the id of an instance whose waiters send keepalives. A waiter keepalive is an expiring key (see
+ * `lua/lib/queueKeys.lua`).
  */
 export const KEEPALIVE_PREFIX = '+';
 

@@ -32,7 +32,7 @@ describe('A lease that is handed over', function () {
     options: { retry_timeout: 10, node_timeout },
   });
 
-  /** Starts a process that adopts the lease. `next` returns its next line of output, and `goOn` makes it release. */
+  /** Starts a process that adopts the lease. `next` returns its next line of output, and `proceed` makes it release. */
   function adoptElsewhere(handedOver: LeaseHandover): { next(): Promise<unknown>; proceed(): void } {
     const args = [...TYPESCRIPT, QUIET, FIXTURE, JSON.stringify(config()), JSON.stringify(handedOver)];
     const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] });

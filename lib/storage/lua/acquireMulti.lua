@@ -26,7 +26,7 @@
   key. `position`, `holderId` and `owner` refer to that key, as in acquireMutex.lua. `fingerprint` has one part for each
   key, separated by commas. The part of a free key is empty.
 
-  ../README.md defines the terms, and explains `include` and the upper-case constants.
+  docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
 include('requireAdmission')
 include('readLockKey')

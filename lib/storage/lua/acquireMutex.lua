@@ -24,7 +24,7 @@
   `ttl` is -1 if the key never expires. `position` is the number of waiters ahead of the caller, or -1 if the caller
   will not be notified and must poll. lib/describeHolder.lua explains `holderId`, `owner` and `fingerprint`.
 
-  ../README.md defines the terms, and explains `include` and the upper-case constants.
+  docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
 include('requireAdmission')
 include('readLockKey')

@@ -29,7 +29,7 @@
   of the permits (see lib/findPermit.lua). `position`, `holderId` and `owner` are as in acquireMutex.lua. `fingerprint`
   covers all permits, and may be nil. `count` is the caller's number of permits, unless a holder uses another number.
 
-  ../README.md defines the terms, and explains `include` and the upper-case constants.
+  docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
 include('requireAdmission')
 include('readLockKey')

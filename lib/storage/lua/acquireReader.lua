@@ -16,7 +16,7 @@
   The replies are those of acquireMutex.lua. If a waiting writer is what stops the caller, `ttl` is at most the time for
   which that writer still counts as alive.
 
-  ../README.md defines the terms, and explains `include` and the upper-case constants.
+  docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
 include('requireAdmission')
 include('readLockKey')

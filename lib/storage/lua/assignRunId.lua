@@ -15,7 +15,7 @@
 
   Reply: the run id
 
-  ../README.md defines the terms.
+  docs/internals/protocol.md defines the terms.
 ]]
 local guardKey, newId, uptimeSeconds = KEYS[1], ARGV[1], ARGV[2]
 

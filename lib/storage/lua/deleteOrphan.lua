@@ -11,7 +11,7 @@
     count                 the number of keys from which the token was removed
     { 'not-admitted' }    this master may have lost data; nothing was changed
 
-  ../README.md defines the terms, and explains `include` and the upper-case constants.
+  docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
 include('requireAdmissionToRelease')
 include('removeToken')

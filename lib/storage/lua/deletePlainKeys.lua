@@ -10,7 +10,7 @@
     'contended'    another client holds at least one key
     'absent'       at least one key did not have the token, but no other client holds any
 
-  ../README.md defines the terms.
+  docs/internals/protocol.md defines the terms.
 ]]
 local result = 'deleted'
 for _, key in ipairs(KEYS) do

@@ -8,7 +8,7 @@
 
   Reply: 1
 
-  ../README.md defines the terms, and explains `include` and the upper-case constants.
+  docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
 include('dequeue')
 include('reserve')

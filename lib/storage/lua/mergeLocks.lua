@@ -19,7 +19,7 @@
     { 'claimed' }         another process is copying
     { 'foreign', key }    this key holds other data. The master lacks that lock, so it must not be admitted.
 
-  ../README.md defines the terms, and explains `include` and the upper-case constants.
+  docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
 include('hashTag')
 include('writeHolders')

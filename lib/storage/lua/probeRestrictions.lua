@@ -8,7 +8,7 @@
 
   Reply: { guardError, channelError, timeError }, each of which is empty if the command succeeded
 
-  ../README.md defines the terms.
+  docs/internals/protocol.md defines the terms.
 ]]
 local function errorOf(reply)
   return type(reply) == 'table' and reply.err or ''

@@ -5,7 +5,7 @@
 
   Reply: 1
 
-  ../README.md defines the terms.
+  docs/internals/protocol.md defines the terms.
 ]]
 -- With XX this writes nothing, but Redis still applies maxmemory, min-replicas-to-write and the ACL.
 redis.call('set', KEYS[1], '', 'PX', 1, 'XX')

@@ -9,7 +9,7 @@
   Reply: { nowMs, format, guardState, highestFencingToken, format1RunId, ...further fields }, with nil for a missing
   field
 
-  ../README.md defines the terms, and explains `include` and the upper-case constants.
+  docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
 include('clock')
 

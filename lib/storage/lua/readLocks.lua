@@ -13,7 +13,7 @@
     { 'page', nextCursor, { key, token, ttl, key, token, ttl, ... } }    `ttl` is in ms, or -1 for no expiry
     { 'not-admitted' }                                                   this master may have lost data
 
-  ../README.md defines the terms, and explains `include` and the upper-case constants.
+  docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
 include('requireAdmission')
 include('hashTag')

@@ -17,7 +17,7 @@
     0                     the lock was released by force, or a key cannot take another token
     { 'not-admitted' }    this master may have lost data; nothing was changed
 
-  ../README.md defines the terms, and explains `include` and the upper-case constants.
+  docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
 include('requireAdmission')
 include('revocations')

@@ -13,7 +13,7 @@
     { 'unclear' }         a recovery or a repair has left several exclusive tokens on a key; not a vote
     { 'not-admitted' }    the lock is not here, but this master may have lost data; not a vote
 
-  ../README.md defines the terms, and explains `include` and the upper-case constants.
+  docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
 include('admissionProof')
 include('findLock')

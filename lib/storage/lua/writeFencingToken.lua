@@ -16,7 +16,7 @@
     { 'gone' }            this master no longer has the lock
     { 'not-admitted' }    this master may have lost data
 
-  ../README.md defines the terms, and explains `include` and the upper-case constants.
+  docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
 include('requireAdmission')
 include('findLock')

@@ -17,7 +17,7 @@
     1    written
     0    another process has changed the guard state, or a newer release has changed the format
 
-  ../README.md defines the terms.
+  docs/internals/protocol.md defines the terms.
 ]]
 local guardKey = KEYS[1]
 local expectedState, newState, incarnation = ARGV[1], ARGV[2], ARGV[3]

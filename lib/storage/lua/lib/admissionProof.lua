@@ -5,7 +5,7 @@
 -- proof is empty if there is only one master, or if options.restart_guard is 0. It is valid if that field of the guard
 -- record still holds that admission: losing data erases or changes it, and so does a change of the crash vector.
 -- Checking this in the same script as the vote leaves no gap for a flush, a restart or a note.
--- ../../README.md defines these terms.
+-- docs/internals/protocol.md defines these terms.
 local proof = table.remove(ARGV)
 local membershipField = string.sub(proof, 1, MEMBERSHIP_FIELD_LENGTH)
 local admission = string.sub(proof, MEMBERSHIP_FIELD_LENGTH + 1, PROOF_LENGTH)
