@@ -1,5 +1,5 @@
-import { existsSync } from 'node:fs';
-import { join, posix } from 'node:path';
+import { existsSync, readdirSync } from 'node:fs';
+import { join, posix, sep } from 'node:path';
 import { expect } from 'chai';
 import { BENCHMARK, CHANGELOG, CONTRIBUTING, pageAt, PAGES, proseOf, ROOT, USER_PAGES, type Page } from './pages';
 
@@ -8,7 +8,12 @@ const REPOSITORY = 'https://github.com/pip-services4/pip-services4-redlock-node'
 /** The outside pages that the manual cites. A spec cannot check them, so each is listed here after it has been read. */
 const SOURCES: readonly string[] = ['https://etcd.io/docs/v3.5/learning/api_guarantees/'];
 
-const ALL: readonly Page[] = [...PAGES, CHANGELOG, CONTRIBUTING, BENCHMARK];
+const ALL: readonly Page[] = [...PAGES, CHANGELOG, CONTRIBUTING, BENCHMARK, ...filesOfLib(/\.md$/)];
+
+function filesOfLib(pattern: RegExp): readonly Page[] {
+  const names = readdirSync(join(ROOT, 'lib'), { recursive: true, encoding: 'utf8' });
+  return names.filter((name) => pattern.test(name)).map((name) => pageAt(`lib/${name.replaceAll(sep, '/')}`));
+}
 
 /** The matches of the first group of a pattern, outside of code blocks. */
 function foundOn(page: Page, pattern: RegExp): readonly string[] {
@@ -46,6 +51,37 @@ function exists(from: Page, target: string): boolean {
   const page = ALL.find((each) => each.file === file);
   return page !== undefined && anchorsOf(page).includes(anchor);
 }
+
+/** The paths of the Markdown files that a source file names. */
+function markdownPathsIn({ text }: Page): readonly string[] {
+  return text.match(/[\w./-]+\.md\b/g) ?? [];
+}
+
+/**
+ * Whether a path in a comment leads to a file. A path that starts with the name of a folder may also be relative to `lib` or
+ * to the root. A bare name may not, or the project's README would stand in for every missing one.
+ */
+function existsForComment(from: Page, path: string): boolean {
+  const folders = [posix.dirname(from.file), ...(/^[\w-]+\//.test(path) ? ['lib', '.'] : [])];
+  return folders.some((folder) => existsSync(join(ROOT, folder, path)));
+}
+
+describe('The Markdown files that comments in lib name', () => {
+  it('exist', () => {
+    const named = filesOfLib(/\.(m?ts|lua)$/).flatMap((from) => markdownPathsIn(from).map((path) => ({ from, path })));
+    const missing = named.filter(({ from, path }) => !existsForComment(from, path));
+
+    expect(named).not.to.be.empty;
+    expect(missing.map(({ from, path }) => `${from.file}: ${path}`)).to.deep.equal([]);
+  });
+
+  it("are not confused with the project's README", () => {
+    const script = { file: 'lib/storage/lua/a.lua', text: '-- See ../README.md, `README.md` and protocol/README.md.' };
+    const missing = markdownPathsIn(script).filter((path) => !existsForComment(script, path));
+
+    expect(missing).to.deep.equal(['../README.md', 'README.md']);
+  });
+});
 
 describe('The links in the documentation', () => {
   for (const page of ALL) {
