@@ -5,6 +5,9 @@ import { BENCHMARK, CHANGELOG, CONTRIBUTING, pageAt, PAGES, proseOf, ROOT, USER_
 
 const REPOSITORY = 'https://github.com/pip-services4/pip-services4-redlock-node';
 
+/** Where pages.yml publishes the repository's site. */
+const SITE = REPOSITORY.replace(/github\.com\/(.+)\/(.+)/, '$1.github.io/$2/');
+
 /** The outside pages that the manual cites. A spec cannot check them, so each is listed here after it has been read. */
 const SOURCES: readonly string[] = ['https://etcd.io/docs/v3.5/learning/api_guarantees/'];
 
@@ -86,7 +89,9 @@ describe('The Markdown files that comments in lib name', () => {
 describe('The links in the documentation', () => {
   for (const page of ALL) {
     it(`in ${page.file} point to files and headings that exist`, () => {
-      expect(targetsOf(page).filter((target) => !SOURCES.includes(target) && !exists(page, target))).to.deep.equal([]);
+      expect(
+        targetsOf(page).filter((target) => ![SITE, ...SOURCES].includes(target) && !exists(page, target)),
+      ).to.deep.equal([]);
     });
   }
 
