@@ -60,9 +60,9 @@ export class Watchdog {
   /** Starts watching a job. `quotedKey` must be a single line. */
   watch({ pid, session, variable, markerDescriptor }: WatchedJob, ttlMs: number, quotedKey: string): void {
     const intervalMs = Math.min(MAX_POLL_INTERVAL_MS, ttlMs * POLL_TTL_FRACTION);
-    const polls = Math.ceil((ttlMs * GRACE_TTL_FRACTION) / intervalMs);
+    const seconds = [intervalMs, ttlMs * GRACE_TTL_FRACTION].map((ms) => ms / 1_000);
     const message = `redlock: Terminating the job, because redlock was killed and can no longer renew the lock ${quotedKey}`;
-    const parameters = [pid, session, variable ?? 'none', markerDescriptor, intervalMs / 1_000, polls, message];
+    const parameters = [pid, session, variable ?? 'none', markerDescriptor, ...seconds, message];
     this.#parameters = `${parameters.join(' ')}\n`;
     this.#shells.get('supervisor')?.stdin?.write(this.#parameters);
   }

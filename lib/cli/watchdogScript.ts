@@ -43,16 +43,18 @@ is_parent_stopped() {
 }
 
 # Repeats the signal $1 until the job has exited or the grace period is over. Signal 0 only checks.
+# A process of its own measures that period. On a busy host, a poll can take far longer than its interval, so a count of the
+# polls would let the job outlast the lock.
 signal_until_exit() {
-  remaining=$polls
-  while signal_tree "$1"; [ "$found" ] && [ "$remaining" -gt 0 ]; do
-    sleep "$interval"
-    remaining=$((remaining - 1))
+  sleep "$grace" 4>&- > /dev/null &
+  while signal_tree "$1"; [ "$found" ]; do
+    sleep "$interval" && kill -0 "$!" || return
   done
+  kill "$!"
 }
 
 echo
-read -r command session variable descriptor interval polls message || exit
+read -r command session variable descriptor interval grace message || exit
 
 # Processes can exit at any moment, so errors are expected. Keep the real stderr, as file 4, for the message only.
 exec 4>&2 2> /dev/null

@@ -58,6 +58,23 @@ describe('The redlock command terminates every process of the job', function () 
     expect((await ended).errors).to.match(/^redlock: .* redlock was killed .* "job"$/m);
   });
 
+  it('before the lock expires when redlock is killed, even if a busy host slows down each poll of the watchdog', async () => {
+    writeFileSync(join(work.path, 'stubborn'), '');
+    // The watchdog polls once a second. Eight of these slow polls would outlast the default TTL.
+    const slowSleep = '#!/bin/sh\n[ "$1" != 1 ] || set -- 4\nPATH=${PATH#*:} exec sleep "$1"\n';
+    writeFileSync(join(work.path, 'sleep'), slowSleep, { mode: 0o755 });
+    const { child, ended } = run('export PATH="$0:$PATH" &&', '--', './work');
+    await work.begun();
+    const killedMs = performance.now();
+    child.kill('SIGKILL');
+    await until(() => !work.isWorking(), 'the worker has exited', PATIENT_MS);
+
+    expect(performance.now() - killedMs, 'the grace period').to.be.at.least(7_500);
+    const lock = await locks.open({ connections: addressesOf(masters) });
+    expect((await lock.inspect(null, 'job')).isHeld, 'the lock outlasted the worker').to.equal(true);
+    await ended;
+  });
+
   it('after SIGTERM, and then releases the lock', async () => {
     const { child, exited } = run('', '--ttl', '6000000', '--', 'sh', '-c', EVERYWHERE);
     await work.begun(4);
