@@ -108,17 +108,16 @@ describe('The recipe for shutting down', function () {
 
   const leader = (): string => replaced(blockWith('docs/jobs.md', 'campaign(').text, "'billing'", "'account'");
 
-  it('a leader that outlasts the drain is reported, and gets no time to work without its lock', async () => {
-    const stuck = `$&
-      await new Promise((resolve) => (signal.onabort = resolve));
-      await lock.close();
-      console.log(await sleep(900, 'late write'));`;
-    start(createLock(), replaced(leader(), "console.log('leading');", stuck));
+  it('work beside a leader that outlasts the drain is reported, and gets no time to go on without its lock', async () => {
+    const stuck = `
+      const lease = await lock.mutex('stuck').acquire();
+      lease.signal.onabort = () => lock.close().then(() => sleep(900, 'late write')).then(console.log);`;
+    start(createLock(), stuck, leader());
     await printed('leading');
 
     expect(await stopWith('SIGTERM'), output).to.equal(0);
     expect(output)
-      .to.match(/"account".*drain/)
+      .to.match(/"stuck".*drain/)
       .and.not.include('late write');
   });
 
