@@ -33,6 +33,9 @@ const ACCEPTED: Readonly<Record<string, string>> = {
     'export const use = (settings: Settings): void => lock.configure(settings);',
   "an application's own class":
     "class Settings { connection = { host: 'a', port: 1 }; options?: { retries?: number } }\nlock.configure(new Settings());",
+  'a wrapper that reads ConfigParams through the types of the parameters':
+    'type Given = Parameters<typeof lock.configure>[0] | ConstructorParameters<typeof library.RedisLock>[0];\n' +
+    "export const read = (map: Extract<Given, { getKeys(): string[] }>): string => map.getAsString('host');",
   'the exported type': "const config: library.RedisLockConfig = { connection: 'redis://a:1' }; lock.configure(config);",
 };
 
@@ -123,7 +126,7 @@ describe('The TypeScript type of the configuration', function () {
   });
 
   it('does not bury the settings under the methods of ConfigParams', () => {
-    const text = `${HEAD}lock.configure({ /*1*/ }); new RedisLock({ /*2*/ });`;
+    const text = `${HEAD}lock.configure({ /*1*/ }); new library.RedisLock({ /*2*/ });`;
     const block: Block = { file: 'completed.md', language: 'ts', line: 1, text };
 
     for (const cursor of ['/*1*/', '/*2*/']) {
