@@ -114,7 +114,7 @@ describe('The code in the documentation', function () {
   };
 
   it('is run by specs, or listed with a reason', () => {
-    const left = blocks.filter((block) => !isProgram(block) && block.language !== 'yaml');
+    const left = blocks.filter((block) => block.language !== 'ts' && block.language !== 'yaml');
 
     expect([...new Set(left.map(firstLineOf))]).to.have.members([...NOT_RUN.keys()]);
     expect(blocks.filter(isIn('ts'))).to.have.lengthOf.at.least(4);
