@@ -25,7 +25,7 @@ export class OutageReporter {
 
   readonly onAttempt = (result: AttemptResult): void => {
     if (result.kind !== 'no-quorum' || this.#isStopped) return this.#clearTimer();
-    this.#reason = result.masterVotes.map(describeVote).join('; ');
+    this.#reason = `The last attempt got these replies: ${result.masterVotes.map(describeVote).join('; ')}`;
     this.#timer ??= this.#startTimer();
   };
 
