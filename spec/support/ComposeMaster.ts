@@ -145,6 +145,8 @@ function hookProcessEnd(): void {
   if (hooked) return;
   hooked = true;
   onProcessExit(() => {
-    spawnSync('docker', ['compose', '-p', PROJECT, '-f', FILE, 'down', '-v', '-t', '0'], { stdio: 'ignore' });
+    // Removing the containers takes seconds. In the terminal's process group, a second Ctrl+C would interrupt it.
+    const inOwnGroup = { stdio: 'ignore', detached: true } as const;
+    spawnSync('docker', ['compose', '-p', PROJECT, '-f', FILE, 'down', '-v', '-t', '0'], inOwnGroup);
   });
 }
