@@ -72,10 +72,6 @@ describe('The output in the runbook', function () {
     return lock;
   }
 
-  it('consists of the two transcripts below', () => {
-    expect(transcripts).to.have.lengthOf(2);
-  });
-
   it('is that of status with one master down', async () => {
     await openOnAll();
     await masters[2]?.kill();

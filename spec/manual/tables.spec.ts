@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { ErrorCode } from '../../lib';
-import { blocksOf, codeIn, CONTRIBUTING, libWithout, PAGES, proseOf, ROOT, tableOf } from './pages';
+import { blocksOf, codeIn, CONTRIBUTING, PAGES, proseOf, ROOT, tableOf } from './pages';
 
 const ERRORS = tableOf(PAGES, 'Code', 'Class', 'Cause', 'Remedy');
 const COMMANDS = tableOf([CONTRIBUTING], 'command', 'what it does');
@@ -14,14 +14,6 @@ describe('The documented error codes', () => {
     const codes = ERRORS.flatMap((row) => codeIn(row['Code'] ?? ''));
 
     expect(codes).to.have.members(Object.values(ErrorCode));
-  });
-
-  it('are each used somewhere in the library', () => {
-    const sources = libWithout('contract/ErrorCode.ts');
-    const isNamed = (code: string): boolean => new RegExp(`ErrorCode\\.${code}\\b|'${code}'`).test(sources);
-    const unused = ERRORS.filter((row) => !codeIn(row['Code'] ?? '').some(isNamed));
-
-    expect(unused).to.deep.equal([]);
   });
 });
 

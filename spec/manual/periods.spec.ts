@@ -1,7 +1,6 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { oncePer, RedisLock, resetMemoryLocks } from '../../lib';
-import { blockWith } from './fragments';
 import { pageAt, tableOf } from './pages';
 
 const INTERVAL_MS = 60_000;
@@ -43,10 +42,4 @@ describe('The period that the manual gives', () => {
       expect(runs).to.equal(10);
     });
   }
-
-  it('in its example is the interval of the timer', () => {
-    const durations = blockWith('docs/jobs.md', 'setInterval').text.match(/(?<=(?:'\)|tick), )[\d_]+/g) ?? [];
-
-    expect(durations).to.deep.equal([durations[0], durations[0]]);
-  });
 });

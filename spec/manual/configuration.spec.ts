@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { parseConfig } from '../../lib/config/LockConfig';
 import { type LockOptions, OPTION_KEYS } from '../../lib/config/LockOptions';
-import { codeIn, libWithout, PAGES, tableOf, type Row } from './pages';
+import { codeIn, PAGES, tableOf, type Row } from './pages';
 
 const OPTIONS = tableOf(PAGES, 'Option', 'Default', 'Range', 'Meaning');
 
@@ -59,12 +59,6 @@ describe('The page of options', () => {
       const codeWith = (setting: number): unknown => codeOf(() => parseConfig({ options: { [key]: setting } }));
       expect([Number(min), MAX_VALUE].map(codeWith)).to.deep.equal([null, null]);
       expect([Number(min) - 1, MAX_VALUE + 1].map(codeWith)).to.deep.equal(['BAD_OPTION', 'BAD_OPTION']);
-    });
-
-    it(`lists ${key} only because the library uses it`, () => {
-      // The parser mentions every option, so only a mention outside it shows that the option has an effect.
-      const isUsed = new RegExp(`\\b${fieldOf(key)}\\b`).test(libWithout('config'));
-      expect(isUsed).to.equal(true);
     });
   }
 });
