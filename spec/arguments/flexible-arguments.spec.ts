@@ -28,20 +28,6 @@ describe('The arguments of a call', () => {
     );
   };
 
-  it('may have an infinite timeout, which options.retries does not limit', async () => {
-    const held = await (await open()).acquireLease(null, ['a', 'b'], LONG);
-    const lock = await open({ retries: 0 });
-    const calls = Promise.all([
-      lock.mutex('a').withLock(() => 'ran', { timeout: Infinity }),
-      lock.acquireLock(null, 'b', LONG, Infinity),
-    ]);
-    const isQueued = async (key: string): Promise<boolean> => (await lock.inspect(null, key)).waiters.length === 1;
-    await Promise.race([calls, until(async () => (await isQueued('a')) && isQueued('b'), 'both calls are queued')]);
-    await held.release();
-
-    expect(await calls).to.eql(['ran', undefined]);
-  });
-
   it('may omit the context of open and close', async () => {
     const lock = locks.create({ connections: addressesOf(masters) });
     await lock.open();

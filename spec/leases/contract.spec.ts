@@ -47,19 +47,6 @@ describeOnMasters('A lease', (fixture) => {
     for (const next of await Promise.all(waiting)) if (next !== first) expect(next.isValid()).to.equal(true);
   });
 
-  it('is rejected with LOCK_TIMEOUT after the timeout, or with the reason of an aborted signal', async () => {
-    const [lock, other] = [await open(), await open()];
-    await lock.acquireLease('123', 'key', LONG);
-    await thrownBy(other.acquireLease('123', 'key', LONG, { timeout: 30 }), ConflictException, 'LOCK_TIMEOUT');
-    const controller = new AbortController();
-    const waiting = other.acquireLease('123', 'key', LONG, { timeout: LONG, signal: controller.signal });
-    const reason = new Error('enough');
-    controller.abort(reason);
-
-    expect(await waiting.catch((error: unknown) => error)).to.equal(reason);
-    expect(other.getStatus()).to.include({ held: 0, waiters: 0 });
-  });
-
   it('is released once, with a result for each master @real-masters', async () => {
     const lock = await open();
     const lease = await lock.acquireLease('123', 'key', LONG);

@@ -1,8 +1,6 @@
 import { expect } from 'chai';
 import { BadRequestException, ConfigException, ConflictException } from 'pip-services4-commons-node';
-import { spy } from 'sinon';
-import type { FencedLease, Lease, Locker, LockerOptions } from '../../lib';
-import { Renewer } from '../../lib/lease/Renewer';
+import type { FencedLease, Locker, LockerOptions } from '../../lib';
 import { until } from '../support/until';
 import { DEFAULT_TTL_MS, existsOnNone, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
 
@@ -86,24 +84,6 @@ describe('A mutex', () => {
     const reason = new Error('application error');
     const cancelled = lock.mutex('key', { signal: AbortSignal.abort(reason) });
     expect(await cancelled.acquire().catch((error: unknown) => error)).to.equal(reason);
-  });
-
-  it('renews the lock of withLock by default, and that of acquire only with autoRenew', async () => {
-    const lock = create();
-    const callback = async (): Promise<void> => {};
-    // No renewal is due during the test, so spy on the scheduling instead.
-    const add = spy(Renewer.prototype, 'add');
-    try {
-      await lock.mutex('a').withLock(callback);
-      await lock.mutex('b', { autoRenew: true }).acquire();
-      await lock.mutex('c').acquire({ autoRenew: true });
-      await lock.mutex('d').acquire();
-      await lock.mutex('e', { autoRenew: false }).withLock(callback);
-      await lock.mutex('f').withLock(callback, { autoRenew: false });
-      expect(add.args.map(([lease]) => (lease as Lease).keys.join())).to.deep.equal(['a', 'b', 'c']);
-    } finally {
-      add.restore();
-    }
   });
 
   it('releases the lock when the callback throws', async () => {

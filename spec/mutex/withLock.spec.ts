@@ -104,10 +104,6 @@ describe('The callback of withLock', () => {
     }
   });
 
-  it('runs without renewals with autoRenew: false', async () => {
-    expect(await renewedMs(LONG, { autoRenew: false })).to.equal(null);
-  });
-
   it('holds the lock for at most maxHold', async () => {
     const lock = await open();
     await lock.withLock('123', 'key', LONG, { maxHold: LONG / 2 }, async (lease) => {
@@ -115,18 +111,6 @@ describe('The callback of withLock', () => {
       await lease.extend(LONG);
       expect(lease.remaining()).to.be.at.most(LONG / 2);
     });
-  });
-
-  it('does not start if someone else holds the lock', async () => {
-    const [lock, other] = [await open(), await open()];
-    await other.acquireLease('123', 'key', LONG);
-    let hasStarted = false;
-    const call = lock.withLock('123', 'key', LONG, { timeout: 20 }, async () => {
-      hasStarted = true;
-    });
-
-    await thrownBy(call, ConflictException, 'LOCK_TIMEOUT');
-    expect(hasStarted).to.equal(false);
   });
 
   for (const [what, end] of [

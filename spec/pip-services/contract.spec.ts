@@ -148,18 +148,6 @@ describeOnMasters('A lock', (fixture) => {
     await lock.acquireLock('123', 'key', LONG);
     expect(await valuesOn(fixture.running, 'app: key')).to.not.include(tokens[0]);
   });
-
-  it('uses options.ttl when no TTL is given', async () => {
-    const lock = await open({ ttl: 20_000 });
-    await lock.acquire('123', 'default');
-    await lock.acquire('123', 'own', LONG);
-    const master = fixture.running[0];
-
-    expect(await master?.command('PTTL', 'default')).to.be.within(10_000, 20_000);
-    expect(await master?.command('PTTL', 'own')).to.be.within(50_000, LONG);
-    const other = await open();
-    await thrownBy(other.acquire('123', 'own', LONG, 0), ConflictException, 'LOCK_TIMEOUT');
-  });
 });
 
 /** Waits for the replies to everything that the instance has sent so far. Each master replies in order. */

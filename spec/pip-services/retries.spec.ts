@@ -65,29 +65,18 @@ describe('The retries of a lock', () => {
   }
 
   for (const [retries, rounds] of [
-    [undefined, 4],
     [0, 1],
     [1, 2],
     [7, 8],
   ] as const) {
     for (const notify of [false, true]) {
-      const title = `lead to ${rounds} attempts without a timeout when ${retries ?? 'the default'} is configured`;
+      const title = `lead to ${rounds} attempts without a timeout when ${retries} is configured`;
       it(`${title}, ${notify ? 'with' : 'without'} notifications`, async () => {
-        const lock = await open({ notify, ...(retries !== undefined && { retries }) });
+        const lock = await open({ notify, retries });
         expect(await timeOut(lock)).to.include({ rounds });
       });
     }
   }
-
-  it('are unlimited with -1', async () => {
-    const lock = await open({ retries: -1 });
-    const spy = sandbox.spy(Rounds.prototype, 'acquire');
-    const acquired = lock.acquireLock('123', 'key', LONG);
-    await until(() => spy.callCount > 10, 'ten attempts were made');
-    await Promise.all(masters.map((master) => master.command('DEL', 'key')));
-    await acquired;
-    expect(lock.getStatus().held).to.equal(1);
-  });
 
   it('of many callers cause no warning about listeners', async () => {
     const lock = await open({ retries: -1, retry_timeout: 20 });
@@ -110,33 +99,6 @@ describe('The retries of a lock', () => {
       process.off('warning', listen);
     }
     expect(warnings.filter(({ name }) => name === 'MaxListenersExceededWarning')).to.deep.equal([]);
-  });
-
-  for (const [title, options] of [
-    ['last for the whole timeout by default', {}],
-    ['last for the whole timeout with -1', { retries: -1 }],
-  ] as const) {
-    it(title, async () => {
-      const lock = await open(options);
-      expect((await timeOut(lock, 150)).tookMs).to.be.at.least(149);
-      sandbox.restore();
-      const spy = sandbox.spy(Rounds.prototype, 'acquire');
-      const acquired = lock.acquireLock('123', 'key', LONG, LONG);
-      await until(() => spy.callCount > 10, 'ten attempts were made');
-      await Promise.all(masters.map((master) => master.command('DEL', 'key')));
-      await acquired;
-    });
-  }
-
-  it('are limited by options.retries even with a timeout', async () => {
-    for (const notify of [false, true]) {
-      expect(await timeOut(await open({ retries: 2, notify }), LONG)).to.include({ rounds: 3 });
-      sandbox.restore();
-    }
-  });
-
-  it('do not occur with a timeout of 0', async () => {
-    expect(await timeOut(await open({ retries: -1 }), 0)).to.include({ rounds: 1 });
   });
 
   it('come after retry_timeout, with a last attempt at the deadline', async () => {
@@ -188,13 +150,6 @@ describe('The retries of a lock', () => {
     const [firstMs = 0, secondMs = 0] = startsMs;
     expect(startsMs).to.have.length(2);
     expect(secondMs - firstMs).to.be.at.least(69);
-  });
-
-  it('do not occur in tryAcquireLock', async () => {
-    const lock = await open({ retries: 5 });
-    const spy = sandbox.spy(Rounds.prototype, 'acquire');
-    expect(await lock.tryAcquireLock('123', 'key', LONG)).to.equal(false);
-    expect(spy.callCount).to.equal(1);
   });
 
   it('end with NO_QUORUM when the last attempt had no quorum', async () => {

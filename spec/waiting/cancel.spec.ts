@@ -1,7 +1,5 @@
 import { expect } from 'chai';
-import { createSandbox } from 'sinon';
 import type { RedisLock } from '../../lib';
-import { Rounds } from '../../lib/quorum/Rounds';
 import type { Master } from '../support/Master';
 import { until } from '../support/until';
 import { existsOnNone, LONG, useLocks, useMasters } from '../support/locks';
@@ -19,7 +17,6 @@ class Cancelled extends Error {}
 
 for (const size of [1, 3]) {
   describe(`An acquire that its caller cancels, on ${size} masters`, () => {
-    const sandbox = createSandbox();
     const locks = useLocks();
     const masters = useMasters(size);
     let lock: RedisLock;
@@ -30,24 +27,12 @@ for (const size of [1, 3]) {
       lock = await open();
       controller = new AbortController();
     });
-    afterEach(() => sandbox.restore());
 
     const open = locks.opener(masters, NO_POLLING);
     const acquire = (signal?: AbortSignal, timeout?: number): Promise<void> =>
       lock.acquireLock('123', 'key', LONG, timeout, signal);
     const master = (): Master => masters[0] ?? expect.fail('no master');
     const isFree = (): Promise<boolean> => existsOnNone(masters, 'key');
-
-    it('makes no attempt if the signal is already aborted', async () => {
-      const spy = sandbox.spy(Rounds.prototype, 'acquire');
-      controller.abort(reason);
-      const { signal } = controller;
-      expect(await rejectionOf(acquire(signal, LONG))).to.equal(reason);
-      expect(await rejectionOf(lock.acquire('123', 'key', LONG, LONG, signal))).to.equal(reason);
-
-      expect(spy.callCount).to.equal(0);
-      expect(lock.getStatus()).to.include({ held: 0, waiters: 0 });
-    });
 
     it("rejects with the signal's reason anywhere in the local queue, and the other callers keep waiting", async () => {
       await acquire();
@@ -105,14 +90,6 @@ for (const size of [1, 3]) {
 
       expect(await cancelled).to.equal(reason);
       await until(async () => (await waitersOn(master(), 'key')).length === 0, 'the queue is empty');
-    });
-
-    it('keeps the lock if it was acquired before the cancellation', async () => {
-      await acquire(controller.signal, LONG);
-      controller.abort(reason);
-
-      expect(lock.getStatus().held).to.equal(1);
-      expect(await isFree()).to.equal(false);
     });
 
     it('rejects together with all callers that share the signal', async () => {

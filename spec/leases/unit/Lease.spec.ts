@@ -70,7 +70,8 @@ class FakeRounds extends LeaseRounds {
 
   override verifyLost = (): Promise<boolean> => new Promise((resolve) => (this.settleVerification = resolve));
   override validityMs = (ttlMs: number): number => ttlMs - DRIFT_MS;
-  override onLost = (): void => void this.calls.push('lost');
+  override onLost = (_lease: unknown, leftovers: QuorumLock | null): void =>
+    void this.calls.push(leftovers === null ? 'lost, leaving its keys' : 'lost');
   override onHandedOver = (): void => void this.calls.push('handed over');
   override noQuorumError = (): Error => Object.assign(new Error(), { code: 'NO_QUORUM' });
 }

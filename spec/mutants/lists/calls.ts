@@ -1,6 +1,6 @@
 import type { Mutant } from '../Mutant';
 
-/** Bugs in waiting for a lock and in closing, which ordinary calls meet without any fault of a master. */
+/** Bugs in waiting for a lock, in giving it up and in closing. They cause wrong errors and needless waits. */
 export const CALL_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a second close returns while a holder is still working',
@@ -25,5 +25,53 @@ export const CALL_MUTANTS: readonly Mutant[] = [
     replacement: 'position',
     spec: 'spec/waiting/wait-queues.spec.ts',
     title: 'gives no position while another library holds the lock',
+  },
+  {
+    bug: 'acquire() without a TTL ignores its signal',
+    file: 'lib/api/RedisLock.ts',
+    text: 'options.ttlMs, timeout, signal)',
+    replacement: 'options.ttlMs, timeout)',
+    spec: 'spec/acquiring/unit/rules.spec.ts',
+    title: 'throws the reason of a signal that fires during the wait',
+  },
+  {
+    bug: 'retries: 0 does not limit a call that has a timeout',
+    file: 'lib/config/LockOptions.ts',
+    text: 'retriesAreSet: retries !== null',
+    replacement: 'retriesAreSet: Boolean(retries)',
+    spec: 'spec/acquiring/unit/rules.spec.ts',
+    title: 'gives up after',
+  },
+  {
+    bug: 'after an outage, a call behind a local holder throws NO_QUORUM',
+    file: 'lib/acquire/LocalQueue.ts',
+    text: 'this.lastFailedAttempt = null;\n    this.#grantsSinceFailure += 1;',
+    replacement: 'this.#grantsSinceFailure += 1;',
+    spec: 'spec/acquiring/outages.spec.ts',
+    title: 'rides out the outage',
+  },
+  {
+    bug: 'a caller that yields to one earlier waiter overtakes the next',
+    file: 'lib/storage/lua/acquireMutex.lua',
+    text: 'RESERVATION_MS, enqueue(key, waiterId, waitedMs, queueTtlMs)',
+    replacement: 'RESERVATION_MS, enqueue(key, waiterId, queueTtlMs, waitedMs)',
+    spec: 'spec/waiting/wait-queues.spec.ts',
+    title: 'queues a caller that yields behind all earlier waiters',
+  },
+  {
+    bug: 'a call without a timeout never gives up once the lock has changed hands',
+    file: 'lib/acquire/AcquireLoop.ts',
+    text: 'this.#lastScheduledMs = performance.now();',
+    replacement: '',
+    spec: 'spec/acquiring/unit/rules.spec.ts',
+    title: 'restarts its retries once',
+  },
+  {
+    bug: 'a lease that a verification finds lost leaves its keys until their TTL',
+    file: 'lib/lease/QuorumLease.ts',
+    text: '=== state) this.#lose(REVOKED, state.quorumLock)',
+    replacement: '=== state) this.#lose(REVOKED, null)',
+    spec: 'spec/leases/unit/Lease.spec.ts',
+    title: 'is lost only if the masters no longer hold it',
   },
 ];
