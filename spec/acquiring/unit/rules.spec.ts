@@ -31,6 +31,7 @@ const LIMITS: readonly { config: object; timeout?: number; endMs: number | 'neve
   { config: { ...POLLING, retry_timeout: 70 }, endMs: 210, attemptsMs: [0, 70, 140, 210] },
   { config: { ...POLLING, retries: 2 }, timeout: 2_000, endMs: 200, attemptsMs: [0, 100, 200] },
   { config: POLLING, timeout: 450, endMs: 450, attemptsMs: [0, 100, 200, 300, 400, 450] },
+  { config: { ...POLLING, retries: -1 }, timeout: 450, endMs: 450, attemptsMs: [0, 100, 200, 300, 400, 450] },
   { config: { outage_timeout: 0 }, timeout: 2_000, endMs: 2_000 },
 ];
 
@@ -74,7 +75,7 @@ describe('Every way of acquiring', () => {
 
   /** Makes the key busy for a mutex and for a semaphore, which do not exclude each other. */
   const occupy = (lock = create()): Promise<Lease[]> =>
-    Promise.all([lock.mutex(KEY).acquire(), lock.semaphore(KEY, 1).acquire()]);
+    Promise.all([lock.mutex(KEY), lock.semaphore(KEY, 1)].map((locker) => locker.acquire({ timeout: 0 })));
   const release = (leases: readonly Lease[]): Promise<unknown> => Promise.all(leases.map((lease) => lease.release()));
   const storedTtlMs = async (key = KEY): Promise<unknown> => (await create().inspect(key)).holders[0]?.remainingMs;
 

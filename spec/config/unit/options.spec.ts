@@ -90,6 +90,7 @@ describe('The options in a configuration', () => {
         'BAD_OPTION',
         `options.${written} is another name for options.${key}. Set only one of them`,
       ]);
+      expect({ ...both.details }).to.include({ value: String(value) });
     });
   }
 
@@ -133,6 +134,7 @@ describe('The options in a configuration', () => {
       expect(error.code).to.equal('BAD_OPTION');
       expect(error.message).to.contain('options.owner').and.to.contain('letters, digits and . _ - /');
     }
+    expect((await configErrorOf(() => optionsOf({ owner: 'a b' }))).message).to.contain("'a b'");
   });
 
   it('keep the white space around a key_prefix', () => {
