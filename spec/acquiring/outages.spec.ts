@@ -46,6 +46,8 @@ describe('Every way of acquiring, on a server that becomes unreachable,', () => 
   rule('rides out the outage, after which a call behind it throws LOCK_TIMEOUT', ['timeout'], async (way) => {
     const lock = await openAndDisconnect();
     const first = outcomeOf(way.call(lock, { timeout: LONG }));
+    // This call keeps the local queue from becoming empty, which would make it forget the outage in any case.
+    void outcomeOf(way.call(lock, { timeout: LONG }));
     // A queued call reports the last failure of the call ahead of it, so this shows that the first one has met the outage.
     await until(async () => (await outcomeOf(way.call(lock))) === 'NO_QUORUM', 'an attempt has failed');
     await proxies[0]?.accept();
