@@ -72,7 +72,7 @@ describe('The first call while Redis is not up yet', () => {
     expect((await patient).isValid()).to.equal(true);
   });
 
-  it('counts the time for connecting against its timeout', async () => {
+  it('reports its whole timeout and wait if it had to connect first', async () => {
     await masters[0]?.command('SET', 'key', 'theirs', 'PX', LONG);
     const call = create().mutex('key').acquire({ timeout: 4000 });
     const [error] = await Promise.all([thrownBy(call, ConflictException, 'LOCK_TIMEOUT'), startRedisLater()]);

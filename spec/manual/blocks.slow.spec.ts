@@ -50,7 +50,7 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
   ['$ redlock inspect orders/17', 'likewise'],
 ]);
 
-/** Quotations are left out, because the files that they come from are run, and quotations.slow.spec.ts compares the two. */
+/** Quotations are left out, because the files that they come from are run, and quotations.spec.ts compares the two. */
 const printed = USER_PAGES.flatMap(blocksOf).filter(({ quotedFrom }) => quotedFrom === undefined);
 const blocks = [...printed.map(completed), ...EXAMPLES];
 const firstLineOf = ({ text }: Block): string => text.split('\n')[0] ?? '';

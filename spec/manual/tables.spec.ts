@@ -6,7 +6,7 @@ import { blocksOf, codeIn, CONTRIBUTING, PAGES, proseOf, ROOT, tableOf } from '.
 
 const ERRORS = tableOf(PAGES, 'Code', 'Class', 'Cause', 'Remedy');
 const COMMANDS = tableOf([CONTRIBUTING], 'command', 'what it does');
-const FOLDERS = tableOf([CONTRIBUTING], 'folder', 'what is in it');
+const FOLDERS = tableOf(PAGES, 'folder', 'what is in it');
 const EVENTS = readFileSync(join(ROOT, 'lib', 'observe', 'LockEvent.ts'), 'utf8');
 
 describe('The documented error codes', () => {
