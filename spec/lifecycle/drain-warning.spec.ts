@@ -23,6 +23,7 @@ describe('The warning at the end of a drain', () => {
 
     expect(warnings()).to.have.lengthOf(1);
     expect(warnings()[0]).to.include('"report" and 1 more').and.include('20 ms').and.not.include('acquireLock');
+    expect(warnings()[0], 'an empty last sentence').not.to.match(/\s$/);
   });
 
   it('also comes if release_on_close is off, without advising that option', async () => {
