@@ -60,7 +60,9 @@ export class Watchdog {
   /** Starts watching a job. `quotedKey` must be a single line. */
   watch({ pid, session, variable, markerDescriptor }: WatchedJob, ttlMs: number, quotedKey: string): void {
     const intervalMs = Math.min(MAX_POLL_INTERVAL_MS, ttlMs * POLL_TTL_FRACTION);
-    const seconds = [intervalMs, ttlMs * GRACE_TTL_FRACTION].map((ms) => ms / 1_000);
+    // A whole number of intervals makes the default period whole seconds, which is all that some versions of `sleep` accept.
+    const graceMs = Math.ceil((ttlMs * GRACE_TTL_FRACTION) / intervalMs) * intervalMs;
+    const seconds = [intervalMs, graceMs].map((ms) => ms / 1_000);
     const message = `redlock: Terminating the job, because redlock was killed and can no longer renew the lock ${quotedKey}`;
     const parameters = [pid, session, variable ?? 'none', markerDescriptor, ...seconds, message];
     this.#parameters = `${parameters.join(' ')}\n`;

@@ -61,7 +61,9 @@ describe('The redlock command terminates every process of the job', function () 
   it('before the lock expires when redlock is killed, even if a busy host slows down each poll of the watchdog', async () => {
     writeFileSync(join(work.path, 'stubborn'), '');
     // The watchdog polls once a second. Eight of these slow polls would outlast the default TTL.
-    const slowSleep = '#!/bin/sh\n[ "$1" != 1 ] || set -- 4\nPATH=${PATH#*:} exec sleep "$1"\n';
+    // Like a minimal `sleep`, this one rejects fractions, except for that of the worker.
+    const slowSleep =
+      '#!/bin/sh\ncase $1 in 1) set -- 4 ;; [1-9]*.*) exit 1 ;; esac\nPATH=${PATH#*:} exec sleep "$1"\n';
     writeFileSync(join(work.path, 'sleep'), slowSleep, { mode: 0o755 });
     const { child, ended } = run('export PATH="$0:$PATH" &&', '--', './work');
     await work.begun();
