@@ -5,7 +5,7 @@ import type { LeasePolicy } from '../lease/LeasePolicy';
 import type { Observer } from '../observe/Observer';
 import type { MasterSet } from '../quorum/MasterSet';
 import type { Grant } from '../quorum/QuorumLock';
-import type { RoundLimiter } from '../quorum/RoundLimiter';
+import type { RoundLimiter } from '../quorum/limits/RoundLimiter';
 import type { LocalWaiter } from './LocalQueue';
 import type { LocalQueues } from './LocalQueues';
 import type { ReleaseListener } from './ReleaseListener';

@@ -5,7 +5,7 @@ import { createCluster } from 'redis';
 import OldRedlock from 'redlock';
 import { spy } from 'sinon';
 import { RedisLock } from '../../lib';
-import { MAX_CONCURRENT_ROUNDS } from '../../lib/quorum/RoundLimiter';
+import { MAX_CONCURRENT_ROUNDS } from '../../lib/quorum/limits/RoundLimiter';
 import Redlock, { ExecutionError, Lock, ResourceLockedError } from '../../lib/redlock';
 import type { ClusterNode } from '../support/cluster/ClusterNode';
 import { moveSlot } from '../support/cluster/moveSlot';

@@ -6,7 +6,7 @@ import { type ReleaseOutcome, LazyReleaseOutcome } from '../../../lib/lease/leas
 import { LeaseRounds, type LeaseSession } from '../../../lib/lease/LeaseRounds';
 import { Renewer } from '../../../lib/lease/Renewer';
 import { QuorumLock, type ExtendResult, type Validity } from '../../../lib/quorum/QuorumLock';
-import { RoundLimiter } from '../../../lib/quorum/RoundLimiter';
+import { RoundLimiter } from '../../../lib/quorum/limits/RoundLimiter';
 import { GONE, GRANTED, releaseVerdict, Votes, type Verdict } from '../../../lib/quorum/Votes';
 import { Stopwatch, systemClock } from '../../../lib/runtime/Stopwatch';
 import { votersAt } from '../../quorum/unit/voters';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { RoundTrips } from '../../../lib/master/connection/RoundTrips';
-import { RoundLimiter } from '../../../lib/quorum/RoundLimiter';
+import { RoundLimiter } from '../../../lib/quorum/limits/RoundLimiter';
 
 /** Records the order in which promises settle. */
 function orderOf(): { readonly seen: string[]; note: (what: string) => () => void } {

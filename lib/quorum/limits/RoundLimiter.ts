@@ -5,10 +5,10 @@
  * longer than `node_timeout` just to read the replies, and would mistake its own backlog for unresponsive masters.
  */
 
-import { InFlight } from '../runtime/InFlight';
-import { isOlderThan } from '../runtime/Stopwatch';
-import { afterPendingIo } from '../runtime/Timer';
-import { WakeableTimer } from '../runtime/WakeableTimer';
+import { InFlight } from '../../runtime/InFlight';
+import { isOlderThan } from '../../runtime/Stopwatch';
+import { afterPendingIo } from '../../runtime/Timer';
+import { CapacityQueue } from './CapacityQueue';
 
 /** Enough rounds to keep nearby masters busy, and few enough that all replies are read in good time. */
 export const MAX_CONCURRENT_ROUNDS = 256;
@@ -31,8 +31,8 @@ export class RoundLimiter {
    * For rounds on locks that are already held, which are served first: a delayed renewal could lose its lock, and other
    * clients are waiting for what a release frees. The wait needs no deadline, because every round ends in bounded time.
    */
-  readonly priorityQueue = new Queue();
-  readonly acquireQueue = new Queue();
+  readonly priorityQueue = new CapacityQueue();
+  readonly acquireQueue = new CapacityQueue();
 
   /**
    * @param baseCapacity the capacity for nearby masters
@@ -86,56 +86,6 @@ export class RoundLimiter {
   async close(): Promise<void> {
     this.acquireQueue.close();
     await this.#inFlight.waitUntilIdle();
-  }
-}
-
-/** Callers that are waiting for capacity, in order of arrival. */
-class Queue {
-  #isClosed = false;
-  readonly #waiters = new Set<WakeableTimer>();
-  /** Kept between calls, because a new iterator would have to skip all the deleted entries at the front of the Set. */
-  readonly #cursor = this.#waiters.values();
-
-  get isEmpty(): boolean {
-    return this.#waiters.size === 0;
-  }
-
-  /**
-   * @param deadlineMs on the monotonic clock
-   * @returns whether the caller may start its round. If so, it must call `RoundLimiter.leave` afterwards.
-   */
-  async wait(deadlineMs = Infinity, signal: AbortSignal | null = null): Promise<boolean> {
-    if (this.#isClosed) return false;
-    const waiter = new WakeableTimer();
-    this.#waiters.add(waiter);
-    const dueMs = Math.max(deadlineMs, performance.now());
-    let reason = await waiter.sleep(deadlineMs, signal);
-    if (reason === 'timeout' && !this.#isClosed) {
-      // A timer that fires late reveals a stall, during which no round could end. Extend the wait by that much. `next`
-      // may have dropped the waiter between its two sleeps, so add it again.
-      const nowMs = performance.now();
-      const stalledMs = nowMs - dueMs;
-      this.#waiters.add(waiter);
-      reason = await waiter.sleep(nowMs + stalledMs, signal);
-    }
-    if (reason !== 'ready') this.#waiters.delete(waiter);
-    return reason === 'ready';
-  }
-
-  /** Wakes the first caller that is still waiting, and returns whether there was one. */
-  next(): boolean {
-    while (this.#waiters.size > 0) {
-      // Every entry that the cursor has passed is deleted, so it never reaches the end, after which it would see no additions.
-      const waiter = this.#cursor.next().value as WakeableTimer;
-      this.#waiters.delete(waiter);
-      if (waiter.wake('ready')) return true;
-    }
-    return false;
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    for (const waiter of this.#waiters) waiter.wake('cancelled');
   }
 }
 
