@@ -22,9 +22,9 @@
     { 'foreign', key, type }                                  a key holds another Redis type
     { 'not-admitted' }                                        this master may have lost data; not a vote
 
-  `ttl` is the time until the last key expires, or -1 if one never does. A caller queues for only one key, the awaited
-  key. `position`, `holderId` and `owner` refer to that key, as in acquireMutex.lua. `fingerprint` has one part for each
-  key, separated by commas. The part of a free key is empty.
+  A caller queues for only one key, the awaited key. `position`, `holderId` and `owner` refer to that key, as in
+  acquireMutex.lua, and so does `ttl` if the caller has a position. Otherwise `ttl` is the time until the last key expires,
+  or -1 if one never does. `fingerprint` has one part for each key, separated by commas. The part of a free key is empty.
 
   docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
@@ -115,4 +115,6 @@ if waiterId then
 end
 
 if neverExpires then remainingMs = -1 end
+-- A caller that relies on a notification must try again when the awaited key expires, in order to queue for the next key.
+if willNotify and position >= 0 then remainingMs = redis.call('pttl', KEYS[awaited]) end
 return { 'taken', remainingMs, willNotify and position or -1, holderId, owner, table.concat(fingerprints, ',') }
