@@ -22,8 +22,10 @@ export interface OrphanedLock {
   /** Whether the lock was released or rolled back. Until then a lease may own it, and it must not be deleted. */
   readonly isReleased: () => boolean;
   readonly source: OrphanSource;
-  /** The master can only have this lock from a recovery, which copied it before the source had run the release. */
+  /** The master can only have this lock from a recovery, a replication or its disk, as it was before the release. */
   readonly isCopy?: boolean;
+  /** The master has this lock only if a recovery has happened to copy it, so other deletions go first. */
+  readonly isUnlikely?: boolean;
 }
 
 /** An orphaned lock that should be deleted now. */
@@ -55,6 +57,14 @@ const FIRST_SWEEP_BYTES = 512 * 1024;
  */
 export class OrphanedLocks {
   readonly #entries = new Map<string, Entry>();
+  /**
+   * The unlikely locks, oldest first. An outage leaves any number of them, so they join the entries a few at a time, and
+   * hold up neither the master's vote nor other deletions. They cannot be dropped, because another process may have
+   * copied any of them to the master while this one could not reach it.
+   */
+  readonly #unlikely: Entry[] = [];
+  /** Their tokens. Each of the other masters may report the same possible copy, and one deletion is enough. */
+  readonly #unlikelyTokens = new Set<string>();
   #bytes = 0;
   #lastSweepMs = -Infinity;
   #sweepAtBytes = FIRST_SWEEP_BYTES;
@@ -64,16 +74,27 @@ export class OrphanedLocks {
   /** Whether any of the locks has been released, and so may be deleted. */
   get hasDue(): boolean {
     for (const { isReleased } of this.#entries.values()) if (isReleased()) return true;
-    return false;
+    return this.hasUnlikely;
+  }
+
+  get hasUnlikely(): boolean {
+    return this.#unlikely.length > 0;
   }
 
   /** The released locks that may block any of these keys. */
   dueOn(keys: readonly string[]): readonly OrphanedLock[] {
-    return [...this.#entries.values()].filter(
+    return [...this.#entries.values(), ...this.#unlikely].filter(
       (entry) => entry.keys.some((key) => keys.includes(key)) && entry.isReleased(),
     );
   }
 
+  /** The lock with this token, if it has been released. */
+  findDue(token: string): DueOrphan | undefined {
+    const entry = this.#entries.get(token);
+    return entry?.isReleased() === true ? entry : undefined;
+  }
+
+  /** Does not count the unlikely locks until they are queued. */
   get size(): number {
     return this.#entries.size;
   }
@@ -87,6 +108,7 @@ export class OrphanedLocks {
    */
   add(orphan: OrphanedLock, ttlMs: number, hasRun: boolean): void {
     const { token, keys, isReleased, source } = orphan;
+    if (orphan.isUnlikely === true && this.#unlikelyTokens.has(token)) return;
     const bytes = [token, ...keys].reduce((sum, text) => sum + Buffer.byteLength(text), ENTRY_OVERHEAD_BYTES);
     // `nextDue` also drops expired entries, but is not called while the master is unavailable.
     if (this.#bytes + bytes > Math.min(this.#sweepAtBytes, this.maxBytes)) this.#sweep();
@@ -95,7 +117,7 @@ export class OrphanedLocks {
 
     this.#remove(existing);
     // Every release comes here during an outage, so the entry is a plain literal and not a slower spread of `orphan`.
-    this.#entries.set(token, {
+    const entry = {
       token,
       keys,
       isReleased,
@@ -104,8 +126,23 @@ export class OrphanedLocks {
       ttlMs: Math.max(existing?.ttlMs ?? 0, ttlMs),
       expiresAtMs: Math.max(existing?.expiresAtMs ?? 0, hasRun ? performance.now() + ttlMs : Infinity),
       bytes,
-    });
+    };
+    if (orphan.isUnlikely === true && existing === undefined) {
+      this.#unlikely.push(entry);
+      this.#unlikelyTokens.add(token);
+    } else {
+      this.#entries.set(token, entry);
+    }
     this.#bytes += bytes;
+  }
+
+  /** Passes unlikely locks on to {@link nextDue}, starting with the newest: a recovery usually ends the outage. */
+  queueUnlikely(count: number): void {
+    if (this.hasUnlikely) this.#sweep();
+    for (const entry of this.#unlikely.splice(-count)) {
+      this.#forgetUnlikely(entry);
+      this.add(entry, entry.expiresAtMs - performance.now(), true);
+    }
   }
 
   /**
@@ -146,7 +183,16 @@ export class OrphanedLocks {
     if (nowMs - this.#lastSweepMs < MIN_SWEEP_INTERVAL_MS) return;
     this.#lastSweepMs = nowMs;
     for (const entry of this.#entries.values()) if (entry.expiresAtMs <= nowMs) this.#remove(entry);
+    for (const entry of this.#unlikely.splice(0)) {
+      if (entry.expiresAtMs <= nowMs) this.#forgetUnlikely(entry);
+      else this.#unlikely.push(entry);
+    }
     this.#sweepAtBytes = Math.max(FIRST_SWEEP_BYTES, 2 * this.#bytes);
+  }
+
+  #forgetUnlikely({ token, bytes }: Entry): void {
+    this.#unlikelyTokens.delete(token);
+    this.#bytes -= bytes;
   }
 
   #remove(entry: Entry | undefined): void {

@@ -107,6 +107,36 @@ describe('OrphanedLocks', () => {
     expect(tokensOf(orphans)).to.deep.equal(['c', 'b', 'a']);
   });
 
+  it('wait until they are queued if the master has missed them, newest first', () => {
+    const orphans = new OrphanedLocks();
+    for (const token of ['a', 'b', 'c']) orphans.add({ ...orphan(token), isUnlikely: true }, TTL_MS, true);
+    expect([orphans.hasDue, orphans.dueOn(['key of a']).length, tokensOf(orphans)]).to.deep.equal([true, 1, []]);
+    orphans.queueUnlikely(2);
+    expect(tokensOf(orphans)).to.deep.equal(['b', 'c']);
+  });
+
+  it('are queued once if several masters report the same possible copy, and again if it is reported later', () => {
+    const orphans = new OrphanedLocks();
+    const report = (): void => orphans.add({ ...orphan('a'), isUnlikely: true }, TTL_MS, true);
+    report();
+    report();
+    orphans.queueUnlikely(1);
+    for (const due of orphans.nextDue(1)) orphans.markDeleted(due);
+    expect(orphans.hasDue).to.equal(false);
+    report();
+    expect(orphans.hasDue).to.equal(true);
+  });
+
+  it('count towards the limit until they expire, even if the master has missed them', () => {
+    const orphans = new OrphanedLocks(ROOM_FOR_ONE);
+    for (const token of ['expires', 'fits', 'does not fit']) {
+      orphans.add({ ...orphan(token), isUnlikely: true }, TTL_MS, true);
+      if (token === 'expires') clock.tick(TTL_MS);
+    }
+    orphans.queueUnlikely(3);
+    expect(tokensOf(orphans)).to.deep.equal(['fits']);
+  });
+
   it('do not accumulate while the master is unavailable', () => {
     const orphans = new OrphanedLocks();
     for (let count = 0; count < 10 * TTL_MS; count++) {

@@ -1,0 +1,93 @@
+/** Finds out how many requests a process may have in flight to servers that may be overloaded. */
+
+/** A longer timeout is no reason to let queues grow, because a vote is useless after the round limit, which is twice this. */
+export const MAX_TIMEOUT_MS = 1_000;
+
+/** A reply is fast if it takes at most this share of the timeout longer than the fastest one. */
+const FAST_FRACTION = 1 / 16;
+
+/** A reply is slow if it has used up this share of the margin that the fastest one left before the timeout. */
+const SLOW_FRACTION = 1 / 4;
+
+/** A reply is steady if it differs by at most this from the fastest one. It adds a request for each 40 ms that it took. */
+const STEADY_MS = 8;
+const STEADY_MS_PER_REQUEST = 40;
+
+/** The lowest limit is one request for each such part of the round trip, or a distant process would take long to catch up. */
+const MS_PER_REQUEST = 4;
+
+/**
+ * A clock that stands still while this process is busy, so that its own delays are not blamed on the servers. Fake
+ * timers and other runtimes may lack it.
+ */
+export function idleClockMs(): number {
+  return (performance as Partial<typeof performance>).nodeTiming?.idleTime ?? performance.now();
+}
+
+/**
+ * The limit doubles with each round trip while the replies are fast, and falls when they are slow. No constant would do,
+ * because a process does not know how many others share the servers.
+ *
+ * Replies are compared with the fastest one, and not with a fixed time. An idle server that takes long for every reply
+ * would otherwise be taken for an overloaded one.
+ */
+export class SlowStart {
+  /** Whether a reply has been slow, or a request has timed out after a reply. Until then, the servers may well be idle. */
+  hasSeenOverload = false;
+  #limit: number;
+  readonly #lowestLimit: number;
+  #fastestMs = Infinity;
+
+  /** @param roundTripMs the part of each reply's delay that is due to the distance, or Infinity if that is unknown */
+  constructor(
+    private readonly timeoutMs: number,
+    private readonly roundTripMs: number,
+    private readonly highestLimit = Infinity,
+  ) {
+    this.timeoutMs = Math.min(timeoutMs, MAX_TIMEOUT_MS);
+    if (roundTripMs === Infinity) this.roundTripMs = 0;
+    this.#lowestLimit = Math.min(Math.max(1, this.roundTripMs / MS_PER_REQUEST), highestLimit);
+    this.#limit = this.#lowestLimit;
+  }
+
+  get limit(): number {
+    return Math.floor(this.#limit);
+  }
+
+  onTimedOut(): void {
+    this.hasSeenOverload ||= this.#fastestMs < Infinity;
+    this.#limit = this.#lowestLimit;
+  }
+
+  /** @param sentIdleMs {@link idleClockMs} when the request was sent */
+  onAnswered(sentIdleMs: number): void {
+    const delayMs = this.#delaySince(sentIdleMs);
+    // The length of a queue varies, so a delay that stays the same is more likely that of a slow disk or a longer route.
+    // Callers would wait for seconds if the limit only doubled once for each such delay.
+    const isSteady = !this.hasSeenOverload && Math.abs(delayMs - this.#fastestMs) <= STEADY_MS;
+    this.#adjust(delayMs, isSteady ? Math.max(1, delayMs / STEADY_MS_PER_REQUEST) : 1);
+  }
+
+  /** A steady delay means nothing for batches, because processes that send one after another keep a queue at the same length. */
+  onBatchAnswered(sentIdleMs: number, size: number): void {
+    this.#adjust(this.#delaySince(sentIdleMs), size);
+  }
+
+  #delaySince(sentIdleMs: number): number {
+    return Math.max(0, idleClockMs() - sentIdleMs - this.roundTripMs);
+  }
+
+  #adjust(delayMs: number, weight: number): void {
+    this.#fastestMs = Math.min(this.#fastestMs, delayMs);
+    const change = this.#changeFor(delayMs - this.#fastestMs);
+    this.hasSeenOverload ||= change < 0;
+    this.#limit = Math.min(Math.max(this.#limit + weight * change, this.#lowestLimit), this.highestLimit);
+  }
+
+  #changeFor(queuedMs: number): number {
+    if (queuedMs <= FAST_FRACTION * this.timeoutMs) return 1;
+    if (queuedMs > SLOW_FRACTION * (this.timeoutMs - this.#fastestMs)) return -1;
+    // The servers may simply have become slower, so the other replies still add one request for each round trip.
+    return 1 / this.limit;
+  }
+}

@@ -1,0 +1,53 @@
+import { expect } from 'chai';
+import { type SinonFakeTimers, useFakeTimers } from 'sinon';
+import { idleClockMs, SlowStart } from '../../../lib/runtime/SlowStart';
+
+describe('SlowStart', () => {
+  let clock: SinonFakeTimers;
+  beforeEach(() => (clock = useFakeTimers({ toFake: ['performance'] })));
+  afterEach(() => clock.restore());
+
+  /** The limit after each of these replies. */
+  function limitsAfter(delaysMs: readonly number[], slowStart = new SlowStart(500, 0)): readonly number[] {
+    return delaysMs.map((delayMs) => {
+      slowStart.onAnswered(idleClockMs() - delayMs);
+      return slowStart.limit;
+    });
+  }
+
+  it('rises with fast replies, and falls to one with slow ones', () => {
+    expect(limitsAfter([1, 30, 200, 200, 200])).to.deep.equal([2, 3, 2, 1, 1]);
+  });
+
+  it('rises by one for each round trip with replies in between', () => {
+    expect(limitsAfter([1, 100, 100])).to.deep.equal([2, 2, 3]);
+  });
+
+  it('rises faster if a long delay stays the same', () => {
+    expect(limitsAfter([360, 320, 320])).to.deep.equal([2, 3, 11]);
+  });
+
+  it('does not rise faster once a slow reply has shown a queue', () => {
+    expect(limitsAfter([320, 450, 320])).to.deep.equal([2, 1, 2]);
+  });
+
+  it('tolerates no longer queues for a timeout above one second', () => {
+    expect(limitsAfter([1, 300], new SlowStart(5_000, 0))).to.deep.equal([2, 1]);
+  });
+
+  it('only doubles for batches, up to the highest limit', () => {
+    const slowStart = new SlowStart(500, 0, 10);
+    const limits = [1, 2, 4, 8].map((size) => {
+      slowStart.onBatchAnswered(idleClockMs() - 300, size);
+      return slowStart.limit;
+    });
+    expect(limits).to.deep.equal([2, 4, 8, 10]);
+  });
+
+  it('does not blame the servers for the time in which this process was blocked', () => {
+    clock.restore();
+    const beforeMs = idleClockMs();
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
+    expect(idleClockMs()).to.equal(beforeMs);
+  });
+});
