@@ -3,6 +3,7 @@ import type { ContextLike } from '../contract/Context';
 import type { Lease } from '../lease/Lease';
 import type { LeasePolicy } from '../lease/LeasePolicy';
 import type { Observer } from '../observe/Observer';
+import type { AttemptThrottle } from '../quorum/limits/AttemptThrottle';
 import type { MasterSet } from '../quorum/MasterSet';
 import type { Grant } from '../quorum/QuorumLock';
 import type { RoundLimiter } from '../quorum/limits/RoundLimiter';
@@ -18,6 +19,7 @@ export interface AcquireSession {
   readonly localQueues: LocalQueues;
   readonly releaseListener: ReleaseListener;
   readonly roundLimiter: RoundLimiter;
+  readonly throttle: AttemptThrottle;
   /** Whether `close` is waiting for the current holders to finish. */
   readonly isDraining: boolean;
   /** The names of the keys in Redis: with the key prefix, and sorted. */

@@ -36,6 +36,8 @@ export class Attempts {
   readonly #permitPicker: PermitPicker | null;
   /** Created at the first contention, which most calls never meet. */
   #progress: ProgressTracker | null = null;
+  /** The token of the latest round that has failed. */
+  #previousToken: string | undefined;
 
   constructor(
     private readonly session: AcquireSession,
@@ -78,7 +80,7 @@ export class Attempts {
       ? session.releaseListener.buildQueueEntry(queue, this.schedule, this.#reservations, this.#permitPicker !== null)
       : null;
 
-    const result = await this.#runRounds(queueEntry);
+    const result = await this.#runThrottled(queueEntry);
     request.waitPolicy.onAttempt?.(result);
     this.outageLimit.onAttempt(startedMs, result.kind !== 'no-quorum');
     session.observer.emit({ kind: 'attempted' });
@@ -97,13 +99,29 @@ export class Attempts {
     return { kind: 'held', lease: this.#onGranted(result, startedMs) };
   }
 
+  /** A single attempt is never throttled: its caller must not wait, and must not be refused a free lock by healthy masters. */
+  #runThrottled(queueEntry: QueueEntry | null): Promise<AttemptResult> {
+    const { throttle, options } = this.session;
+    if (!throttle.isActive || this.schedule.isSingleAttempt) return this.#runRounds(queueEntry);
+
+    const { startedMs, canRetry, attemptDeadlineMs } = this.schedule;
+    // The call's `outage_timeout` has not started yet if this is its first attempt.
+    const outageDeadlineMs = Math.min(this.outageLimit.deadlineMs, performance.now() + options.outageTimeoutMs);
+    const deadlineMs = Math.min(attemptDeadlineMs, outageDeadlineMs);
+    const call = { startedMs, deadlineMs, canRetry, signal: this.request.signal };
+    return throttle.run(call, () => this.#runRounds(queueEntry));
+  }
+
   /** Runs the rounds of one attempt, as soon as the limit on this process's concurrent rounds allows it. */
   async #runRounds(queueEntry: QueueEntry | null): Promise<AttemptResult> {
-    const { roundLimiter, masterSet } = this.session;
+    const { roundLimiter, throttle, masterSet } = this.session;
     const { ttlMs, fencing, kind } = this.request;
     const lastFailure = this.waiter.queue.lastFailedAttempt;
     if (!roundLimiter.tryEnter() && !(await this.#waitForCapacity()))
       return lastFailure ?? masterSet.overloadedAttempt();
+    // This is set only for an attempt that is sent. Calls that were held back would otherwise ask to leave wait queues that
+    // they never joined, and those requests alone can keep the masters overloaded.
+    if (queueEntry !== null) this.waiter.queue.mayBeInWaitQueue = true;
     try {
       const rounds = fencing ? masterSet.fencing : masterSet.rounds;
       const followUps = new FollowUpRounds(this.session, this.schedule, this.waiter.queue, this.#permitPicker);
@@ -111,8 +129,11 @@ export class Attempts {
         const options = { ignoredContenders: followUps.ignoredContenders, kind };
         // An orphan may be deleted between a master's refusal and the end of the round, so the list is taken first.
         const orphans = this.#orphansToDiscount();
+        this.#deletePreviousToken();
         const result = await rounds.acquire(this.redisKeys(), ttlMs, queueEntry, options);
+        throttle.onRound(result, ttlMs);
         if (result.kind === 'granted') return result;
+        this.#previousToken = result.token;
         if (followUps.shouldRepeatAtOnce(result)) continue;
         const delayMs = followUps.delayAfterSplitVote(result);
         if (delayMs === null || !(await this.#deferToOtherContender(delayMs)))
@@ -122,6 +143,15 @@ export class Attempts {
     } finally {
       roundLimiter.leave();
     }
+  }
+
+  /**
+   * A round that has timed out may still have written its token. After many timeouts, the deletion of that orphan has to
+   * wait for its turn, so the next round would be refused by the call's own token.
+   */
+  #deletePreviousToken(): void {
+    if (this.#previousToken === undefined) return;
+    for (const master of this.session.masterSet.masters) master.deleteOrphanFirst(this.#previousToken);
   }
 
   /** This process's orphaned locks on the keys, for each master. Null unless the wait policy has `onRefused`. */

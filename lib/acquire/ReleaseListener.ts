@@ -86,7 +86,6 @@ export class ReleaseListener {
   ): QueueEntry {
     const takesAnyReservation = wantsPermit && queue.releaseMessages.reservedKey !== null;
     queue.releaseMessages.clear();
-    queue.mayBeInWaitQueue = true;
     return {
       waiterId: this.#waiterIdOf(queue),
       startedMs: schedule.startedMs,

@@ -7,6 +7,10 @@ export class CapacityQueue {
   /** Kept between calls, because a new iterator would have to skip all the deleted entries at the front of the Set. */
   readonly #cursor = this.#waiters.values();
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   get isEmpty(): boolean {
     return this.#waiters.size === 0;
   }

@@ -142,6 +142,7 @@ describe('ReleaseListener', () => {
     const { queue } = queues.join(['b', 'a']);
     const entry = listener.buildQueueEntry(queue, fakeSchedule(), new KeyReservations(true));
     expect(entry.waiterId).to.match(/^[+][\w-]{23} us$/);
+    queue.mayBeInWaitQueue = true;
     listener.leaveWaitQueues(queue, ['b', 'a']);
     expect(leaveWaitQueues.calledOnceWithExactly(match.array, entry.waiterId)).to.equal(true);
   });
@@ -151,7 +152,7 @@ describe('ReleaseListener', () => {
     const listener = createListener([true, true, false], {}, 'unavailable');
     const giveUp = (key: string): void => {
       const waiter = queues.join([key]);
-      listener.buildQueueEntry(waiter.queue, fakeSchedule(), SINGLE_KEY);
+      waiter.queue.mayBeInWaitQueue = true;
       waiter.leave();
       listener.leaveWaitQueues(waiter.queue, [key]);
     };

@@ -1,0 +1,157 @@
+/**
+ * Keeps the attempts of many processes from prolonging an overload.
+ *
+ * An attempt that times out still runs, must be deleted again, and is retried. A call then costs the masters several
+ * times as much as usual, so they would stay too slow to vote for as long as calls keep arriving. After lasting timeouts,
+ * the calls that have piled up therefore take turns, under a limit that follows the speed of the replies.
+ */
+
+import { MasterError } from '../../master/errors';
+import type { Master } from '../../master/Master';
+import { isReconnecting } from '../../master/MasterState';
+import { idleClockMs, MAX_TIMEOUT_MS, SlowStart } from '../../runtime/SlowStart';
+import { isOlderThan } from '../../runtime/Stopwatch';
+import { ROUND_LIMIT_MS } from '../../storage/constants';
+import type { AttemptResult, FailedAttempt } from '../QuorumLock';
+import { hasLateVote, type MasterVote } from '../Votes';
+import { CapacityQueue } from './CapacityQueue';
+
+/** The throttle ends after this many timeouts in which no round has timed out. */
+const QUIET_FACTOR = 40;
+
+const HELD_BACK = 'was not asked: this attempt was held back, because earlier ones had timed out';
+
+/** A series of rounds that have timed out. Its times are on the monotonic clock. */
+interface Timeouts {
+  readonly firstMs: number;
+  latestMs: number;
+  /** Null until they have gone on for a whole timeout without an answer. A lost packet or a short stall ends sooner. */
+  slowStart: SlowStart | null;
+}
+
+/** What the throttle needs to know about the call that makes an attempt. Its times are on the monotonic clock. */
+export interface ThrottledCall {
+  readonly startedMs: number;
+  /** When the call gives up, whatever retries it has left. */
+  readonly deadlineMs: number;
+  readonly canRetry: boolean;
+  readonly signal: AbortSignal | null;
+}
+
+export class AttemptThrottle {
+  readonly #queue = new CapacityQueue();
+  #turnsInUse = 0;
+  #timeouts: Timeouts | null = null;
+
+  constructor(
+    private readonly masters: readonly Pick<Master, 'address' | 'state' | 'roundTrips'>[],
+    private readonly quorum: number,
+    private readonly timeoutMs: number,
+  ) {}
+
+  get isActive(): boolean {
+    return (this.#recentTimeouts()?.slowStart ?? null) !== null;
+  }
+
+  /**
+   * Makes an attempt in its turn. The attempt waits for that no longer than it would wait for a hung master, and then
+   * fails without having been sent.
+   */
+  async run(call: ThrottledCall, send: () => Promise<AttemptResult>): Promise<AttemptResult> {
+    const timeouts = this.#timeouts;
+    if (!timeouts?.slowStart) return send();
+    const { slowStart } = timeouts;
+    const waitUntilMs = Math.min(call.deadlineMs, performance.now() + this.timeoutMs);
+    const isLast = !call.canRetry || waitUntilMs === call.deadlineMs;
+    if (this.#isExempt(call, isLast, timeouts)) return send();
+    // Such an attempt would end without waiting for the masters that it was sent to, so no limit would protect those.
+    if (this.#wouldFailAtOnce && !isOlderThan(timeouts.latestMs, this.timeoutMs)) return this.#heldBack();
+
+    if (this.#turnsInUse < slowStart.limit) this.#turnsInUse += 1;
+    else if (!(await this.#queue.wait(waitUntilMs, call.signal))) {
+      const isWanted = !this.#queue.isClosed && call.signal?.aborted !== true;
+      return isWanted && this.#isExempt(call, isLast, timeouts) ? send() : this.#heldBack();
+    }
+    try {
+      const sentIdleMs = idleClockMs();
+      const result = await send();
+      if (result.kind !== 'no-quorum') slowStart.onAnswered(sentIdleMs);
+      return result;
+    } finally {
+      this.#turnsInUse -= 1;
+      while (this.#turnsInUse < slowStart.limit && this.#queue.next()) this.#turnsInUse += 1;
+    }
+  }
+
+  /** Call this for every acquire round, whether or not it was throttled. */
+  onRound(result: AttemptResult, ttlMs: number): void {
+    if (result.kind !== 'no-quorum') {
+      if (this.#timeouts?.slowStart === null && !wasAlmostLate(result)) this.#timeouts = null;
+      return;
+    }
+    // With a long `node_timeout`, the grants of overloaded masters are too late to count before anything times out. For a
+    // short TTL, even idle masters can be too late.
+    const wasLate = ttlMs > ROUND_LIMIT_MS && hasLateVote(result.masterVotes);
+    if (wasLate || result.masterVotes.some(hasTimedOut)) this.#onTimedOut();
+  }
+
+  /** Turns away the attempts that are waiting. */
+  close(): void {
+    this.#queue.close();
+  }
+
+  #isExempt({ startedMs }: ThrottledCall, isLast: boolean, { firstMs, latestMs, slowStart }: Timeouts): boolean {
+    // A backlog is assumed to last as long again as the timeouts did. Later calls are the load that the masters carried before,
+    // and must not be kept waiting because a server has merely become slower.
+    if (startedMs - latestMs > latestMs - firstMs) return true;
+    // A call must not fail without asking masters that may be healthy again. But on overloaded ones, the last attempts of a
+    // whole backlog would cause the next timeouts.
+    const seemsOver = slowStart?.hasSeenOverload === false && isOlderThan(latestMs, this.timeoutMs);
+    return isLast && (startedMs >= latestMs || seemsOver);
+  }
+
+  get #wouldFailAtOnce(): boolean {
+    return this.masters.filter(({ state }) => state.kind === 'ready' || isReconnecting(state)).length < this.quorum;
+  }
+
+  /** The kind of each error is the one that a sent attempt would have had, because callers act on it. */
+  #heldBack(): FailedAttempt {
+    const masterVotes = this.masters.map(({ address, state }): MasterVote => {
+      const hasOtherFault = 'error' in state && state.error.kind !== 'timeout';
+      const error = hasOtherFault ? state.error : new MasterError(address, 'timeout', HELD_BACK);
+      return { address, vote: { kind: 'none', error } };
+    });
+    return { kind: 'no-quorum', masterVotes };
+  }
+
+  #onTimedOut(): void {
+    const nowMs = performance.now();
+    const timeouts = this.#recentTimeouts() ?? { firstMs: nowMs, latestMs: nowMs, slowStart: null };
+    this.#timeouts = timeouts;
+    timeouts.latestMs = nowMs;
+    if (nowMs - timeouts.firstMs < Math.min(this.timeoutMs, MAX_TIMEOUT_MS)) return;
+    timeouts.slowStart ??= new SlowStart(this.timeoutMs, this.#quorumRoundTripMs);
+    timeouts.slowStart.onTimedOut();
+  }
+
+  /** The nearest quorum decides an attempt. A master beyond it would raise the lowest limit until it protected nobody. */
+  get #quorumRoundTripMs(): number {
+    const ascendingMs = this.masters.map(({ roundTrips }) => roundTrips.minMs).sort((left, right) => left - right);
+    return ascendingMs[this.quorum - 1] ?? Infinity;
+  }
+
+  #recentTimeouts(): Timeouts | null {
+    if (this.#timeouts !== null && isOlderThan(this.#timeouts.latestMs, QUIET_FACTOR * this.timeoutMs))
+      this.#timeouts = null;
+    return this.#timeouts;
+  }
+}
+
+function hasTimedOut({ vote }: MasterVote): boolean {
+  return vote?.kind === 'none' && vote.error.kind === 'timeout';
+}
+
+/** With a long `node_timeout`, overloaded masters keep granting some locks just in time, which is no sign of their recovery. */
+function wasAlmostLate(result: AttemptResult): boolean {
+  return result.kind === 'granted' && result.validity.stopwatch.elapsedMs() > MAX_TIMEOUT_MS;
+}
