@@ -10,7 +10,11 @@ import { onProcessExit } from '../spec/support/onProcessExit';
 import { removeFolder } from '../spec/support/removeFolder';
 import { runCrowd } from './crowd/run';
 import { isClean } from './checker';
-import { HELP, parseCommand, type ChaosOptions, type CrowdOptions } from './options';
+import { HELP, parseCommand, type ChaosOptions, type CrowdOptions, type OverloadOptions } from './options';
+import { openRedlock, openThisLibrary, type OpenInstance } from './overload/instances';
+import { describeOverload } from './overload/report';
+import { runOverload } from './overload/run';
+import { hasPassed, type OverloadVerdict } from './overload/verdict';
 import { describe } from './report';
 import { run } from './run';
 
@@ -38,15 +42,17 @@ async function main(): Promise<number> {
       return withTimeLimit(command.options.seconds * 1000, command.options, () => runAll(command.options));
     case 'crowd':
       return withTimeLimit(crowdMs(command.options), command.options, () => runCrowds(command.options));
+    case 'overload':
+      return compareUnderOverload(command.options);
   }
 }
 
 /** Exits if `callback` exceeds its time limit. Exiting also stops every child process. */
-async function withTimeLimit(
+async function withTimeLimit<T>(
   durationMs: number,
   { sizes }: Pick<ChaosOptions, 'sizes'>,
-  callback: () => Promise<number>,
-): Promise<number> {
+  callback: () => Promise<T>,
+): Promise<T> {
   const limitMs = durationMs + sizes.length * OVERHEAD_MS;
   const timer = setTimeout(() => {
     console.error(`Aborting: the run did not finish within ${limitMs / 1000} s.`);
@@ -97,6 +103,19 @@ async function runCrowds({ rounds, seed, sizes }: CrowdOptions): Promise<number>
   }
   console.log(areAllClean ? 'No violation was found.' : 'Violations were found.');
   return areAllClean ? 0 : 1;
+}
+
+async function compareUnderOverload(options: OverloadOptions): Promise<number> {
+  const { seed, masters, loadPercent, hangMs, seconds } = options;
+  console.log(`Seed ${seed}. The masters (${masters}) are ${loadPercent}% busy, and hang for ${hangMs / 1000} s.`);
+  const measure = (name: string, open: OpenInstance): Promise<OverloadVerdict> => {
+    log(`running ${name}`);
+    return withTimeLimit(hangMs + seconds * 1000, { sizes: [masters] }, () => runOverload(open, options));
+  };
+  const ours = await measure('this library', openThisLibrary);
+  const redlock = await measure('redlock', openRedlock);
+  console.log(`\n${describeOverload(ours, redlock)}`);
+  return hasPassed(ours) ? 0 : 1;
 }
 
 // Exit explicitly, so that a handle left open by a fault cannot delay the result.

@@ -26,6 +26,22 @@ describe('The options of a chaos run', () => {
     });
   });
 
+  it('have other defaults with --overload', () => {
+    expect(parseCommand(['--overload', '60', '--seed', '1'])).to.deep.equal({
+      kind: 'overload',
+      options: { seed: 1, masters: 3, loadPercent: 60, hangMs: 2_000, timeoutMs: null, seconds: 30 },
+    });
+  });
+
+  it('choose the load, the hang and the timeout of --overload', () => {
+    expect(
+      parseCommand('--overload 20 --hang 10 --timeout 0 --masters 1 --seconds 45 --seed 2'.split(' ')),
+    ).to.deep.equal({
+      kind: 'overload',
+      options: { seed: 2, masters: 1, loadPercent: 20, hangMs: 10_000, timeoutMs: 0, seconds: 45 },
+    });
+  });
+
   for (const args of [
     ['--seconds', '4'],
     ['--seconds', '1e3'],
@@ -36,6 +52,16 @@ describe('The options of a chaos run', () => {
     ['--masters'],
     ['--crowd', '0'],
     ['--crowd', '9', '--masters', '1'],
+    ['--overload', '0'],
+    ['--overload', '0.6'],
+    ['--overload', '101'],
+    ['--overload', '60', '--hang', '61'],
+    ['--overload', '60', '--timeout', '5s'],
+    ['--overload', '60', '--seconds', '29'],
+    ['--overload', '60', '--crowd', '9'],
+    ['--overload', '60', '--no-guard'],
+    ['--hang', '2'],
+    ['--timeout', '5000'],
     ['--colour', 'red'],
     ['more'],
   ]) {
