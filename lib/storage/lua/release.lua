@@ -55,12 +55,16 @@ if waiterId == NO_NOTIFY or waiterId == '' and deletedCount == 0 and (removedCou
   return removedCount
 end
 
+-- Even without a queue, the caller may have to return to it, or cancel its reservation of a key that was not deleted.
+local shouldRequeue = waitedMs and waitedMs ~= ''
+local hasOwnWork = waiterId ~= '' and (shouldRequeue or deletedCount < #KEYS)
+
 include('queueKeys')
 for _, key in ipairs(KEYS) do
   -- Usually nobody waits, and there is no queue.
-  if waiterId ~= '' or redis.pcall('exists', queueKey(key)) ~= 0 then
+  if hasOwnWork or redis.pcall('exists', queueKey(key)) ~= 0 then
     local position = -1
-    if waitedMs and waitedMs ~= '' then
+    if shouldRequeue then
       -- The grant dequeued the caller on this master only. If it did not return to its position, the masters would
       -- reserve the key for different waiters again and again. A multi-key caller queues only for a key that is taken.
       if #KEYS == 1 then
