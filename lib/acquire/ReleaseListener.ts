@@ -89,6 +89,7 @@ export class ReleaseListener {
     return {
       waiterId: this.#waiterIdOf(queue),
       startedMs: schedule.startedMs,
+      ticketMs: this.masterSet.toMastersTime(schedule.startedMs),
       sharesClock: this.masterSet.masters[0]?.endpoint.target.kind === 'memory',
       queueTtlMs: Math.ceil(schedule.maxDelayMs) + QUEUE_ENTRY_GRACE_MS,
       ...reservations.nextRequest(schedule.startedMs),

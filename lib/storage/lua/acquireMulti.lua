@@ -8,7 +8,7 @@
   ARGV[3]  proposed fencing token; empty or absent for none
   Only if the caller is willing to wait:
   ARGV[4]  waiter id
-  ARGV[5]  how long the caller has waited so far, in ms
+  ARGV[5]  the caller's wait time (see lib/waitTime.lua)
   ARGV[6]  how long its queue entry stays valid without another attempt, in ms
   ARGV[7]  '1' if the caller must yield a free key to an earlier waiter
   ARGV[8]  how long to reserve free keys while the caller waits for another key, in ms; 0 for no reservation
@@ -31,7 +31,7 @@
 include('requireAdmission')
 include('readLockKey')
 
-local token, ttlMs, fencingToken, waiterId, waitedMs, queueTtlMs, mustYield, reserveMs, slowHolderId = unpack(ARGV)
+local token, ttlMs, fencingToken, waiterId, waitTime, queueTtlMs, mustYield, reserveMs, slowHolderId = unpack(ARGV)
 local ourReservation = waiterId and RESERVED_PREFIX .. waiterId
 
 -- holders[i] is the value of KEYS[i], or false if that key is free or reserved for the caller.
@@ -48,11 +48,11 @@ end
 if freeCount == #KEYS and mustYield == '1' then
   include('yield')
   for _, key in ipairs(KEYS) do
-    if yieldToEarlierWaiter(key, waiterId, waitedMs, false) then
+    if yieldToEarlierWaiter(key, waiterId, waitTime, false) then
       include('enqueue')
       local fingerprints = {}
       for i = 1, #KEYS do fingerprints[i] = YIELDED_FINGERPRINT end
-      local position = enqueue(key, waiterId, waitedMs, queueTtlMs)
+      local position = enqueue(key, waiterId, waitTime, queueTtlMs)
       return { 'taken', RESERVATION_MS, position, '', '', table.concat(fingerprints, ',') }
     end
   end
@@ -96,7 +96,7 @@ if waiterId then
   include('enqueue')
   include('dequeue')
   include('reserve')
-  position = enqueue(KEYS[awaited], waiterId, waitedMs, queueTtlMs)
+  position = enqueue(KEYS[awaited], waiterId, waitTime, queueTtlMs)
 
   -- Without reservations, the caller would starve among clients that each want one of its keys. It reserves only keys
   -- that come before the awaited key, so two callers can never wait for each other's reservations. It reserves nothing

@@ -8,7 +8,7 @@
   ARGV[3]  proposed fencing token; empty or absent for none
   Only if the caller is willing to wait:
   ARGV[4]  waiter id
-  ARGV[5]  how long the caller has waited so far, in ms
+  ARGV[5]  the caller's wait time (see lib/waitTime.lua)
   ARGV[6]  how long its queue entry stays valid without another attempt, in ms
   ARGV[7]  '1' if the caller must yield a free key to an earlier waiter
   Last     admission proof
@@ -30,7 +30,7 @@ include('requireAdmission')
 include('readLockKey')
 
 local key = KEYS[1]
-local token, ttlMs, fencingToken, waiterId, waitedMs, queueTtlMs, mustYield = unpack(ARGV)
+local token, ttlMs, fencingToken, waiterId, waitTime, queueTtlMs, mustYield = unpack(ARGV)
 
 local value, failure = readLockKey(key)
 if failure then return failure end
@@ -48,9 +48,9 @@ end
 
 if not value and mustYield == '1' then
   include('yield')
-  if yieldToEarlierWaiter(key, waiterId, waitedMs, false) then
+  if yieldToEarlierWaiter(key, waiterId, waitTime, false) then
     include('enqueue')
-    return { 'taken', RESERVATION_MS, enqueue(key, waiterId, waitedMs, queueTtlMs), '', '', YIELDED_FINGERPRINT }
+    return { 'taken', RESERVATION_MS, enqueue(key, waiterId, waitTime, queueTtlMs), '', '', YIELDED_FINGERPRINT }
   end
 end
 
@@ -70,6 +70,6 @@ local holderId, owner, fingerprint, willNotify = describeHolder(key, value)
 local position = -1
 if waiterId then
   include('enqueue')
-  position = enqueue(key, waiterId, waitedMs, queueTtlMs)
+  position = enqueue(key, waiterId, waitTime, queueTtlMs)
 end
 return { 'taken', redis.call('pttl', key), willNotify and position or -1, holderId, owner, fingerprint }

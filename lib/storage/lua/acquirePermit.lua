@@ -11,7 +11,7 @@
   ARGV[3]  proposed fencing token; empty or absent for none
   Only if the caller is willing to wait:
   ARGV[4]  waiter id
-  ARGV[5]  how long the caller has waited so far, in ms
+  ARGV[5]  the caller's wait time (see lib/waitTime.lua)
   ARGV[6]  how long its queue entry stays valid without another attempt, in ms
   ARGV[7]  '1' if the caller must yield a free permit to an earlier waiter
   ARGV[8]  '1' if the caller may take a permit that is reserved for another waiter
@@ -35,7 +35,7 @@ include('requireAdmission')
 include('readLockKey')
 
 local key = KEYS[1]
-local token, ttlMs, fencingToken, waiterId, waitedMs, queueTtlMs, mustYield, takesAnyReservation = unpack(ARGV)
+local token, ttlMs, fencingToken, waiterId, waitTime, queueTtlMs, mustYield, takesAnyReservation = unpack(ARGV)
 
 local value, failure = readLockKey(key)
 if failure then return failure end
@@ -50,7 +50,7 @@ if not value and mustYield == '1' then
   local firstHolder = redis.pcall('get', permitKeyPrefix(key) .. 1)
   local theirCount = type(firstHolder) == 'string' and not isReservation(firstHolder) and permitCountOf(firstHolder)
   local isKnownToOthers = not theirCount or theirCount >= permitNumberOf(key)
-  hasYielded = isKnownToOthers and yieldToEarlierWaiter(key, waiterId, waitedMs, true)
+  hasYielded = isKnownToOthers and yieldToEarlierWaiter(key, waiterId, waitTime, true)
 end
 
 -- Masters see releases in different orders, so they may reserve one permit for different waiters, none of which could
@@ -88,6 +88,6 @@ end
 local position = -1
 if waiterId then
   include('enqueue')
-  position = enqueue(key, waiterId, waitedMs, queueTtlMs)
+  position = enqueue(key, waiterId, waitTime, queueTtlMs)
 end
 return { 'taken', remainingMs, willNotify and position or -1, holderId, owner, fingerprint, otherPermitCount }

@@ -9,7 +9,7 @@
   ARGV[3]  proposed fencing token; empty or absent for none
   Only if the caller is willing to wait:
   ARGV[4]  waiter id
-  ARGV[5]  how long the caller has waited so far, in ms
+  ARGV[5]  the caller's wait time (see lib/waitTime.lua)
   ARGV[6]  how long its queue entry stays valid without another attempt, in ms
   Last     admission proof
 
@@ -25,7 +25,7 @@ include('writeHolders')
 include('queueKeys')
 
 local key = KEYS[1]
-local token, ttlMs, fencingToken, waiterId, waitedMs, queueTtlMs = unpack(ARGV)
+local token, ttlMs, fencingToken, waiterId, waitTime, queueTtlMs = unpack(ARGV)
 
 -- Find the other holders (see lib/tokenList.lua). With an index, the long value of the key need not be read.
 local others = othersInIndex(key, { token })
@@ -50,16 +50,16 @@ end
 local writerAliveMs = 0
 if not isReservedForUs and redis.pcall('exists', queueKey(key)) ~= 0 then
   include('readerQueue')
-  writerAliveMs = earlierWriterAliveMs(key, waiterId, waitedMs)
+  writerAliveMs = earlierWriterAliveMs(key, waiterId, waitTime)
 end
 
 local position = -1
 if waiterId and (not others.areReaders or writerAliveMs > 0) then
   include('enqueue')
   include('readerQueue')
-  position = enqueue(key, waiterId, waitedMs, queueTtlMs)
+  position = enqueue(key, waiterId, waitTime, queueTtlMs)
   -- Look again, now that the caller has its position. A writer that began to wait later does not stop it.
-  writerAliveMs = earlierWriterAliveMs(key, waiterId, waitedMs)
+  writerAliveMs = earlierWriterAliveMs(key, waiterId, waitTime)
 end
 
 -- The key already has our token if this is a retry. That grant stands, whoever has begun to wait since.

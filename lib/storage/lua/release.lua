@@ -6,7 +6,7 @@
   ARGV[1]   lock token
   ARGV[2]   the caller's waiter id; empty or absent to leave its queue entry alone; '-' to notify nobody
   Only to put the caller back into the queue after a failed attempt (otherwise empty or absent):
-  ARGV[3]   how long the caller has waited so far, in ms
+  ARGV[3]   the caller's wait time (see lib/waitTime.lua)
   ARGV[4]   how long its queue entry stays valid without another attempt, in ms
   ARGV[5]   for a forced release, how long the tokens stay revoked, in ms; otherwise empty or absent
   ARGV[6..] previous tokens of the lock, which a master still has if it missed an adoption
@@ -21,7 +21,7 @@
 include('requireAdmissionToRelease')
 include('removeToken')
 
-local token, waiterId, waitedMs, queueTtlMs, revokeForMs = unpack(ARGV)
+local token, waiterId, waitTime, queueTtlMs, revokeForMs = unpack(ARGV)
 waiterId = waiterId or ''
 local ourTokens = { token }
 for i = 6, #ARGV do table.insert(ourTokens, ARGV[i]) end
@@ -56,7 +56,7 @@ if waiterId == NO_NOTIFY or waiterId == '' and deletedCount == 0 and (removedCou
 end
 
 -- Even without a queue, the caller may have to return to it, or cancel its reservation of a key that was not deleted.
-local shouldRequeue = waitedMs and waitedMs ~= ''
+local shouldRequeue = waitTime and waitTime ~= ''
 local hasOwnWork = waiterId ~= '' and (shouldRequeue or deletedCount < #KEYS)
 
 include('queueKeys')
@@ -69,7 +69,7 @@ for _, key in ipairs(KEYS) do
       -- reserve the key for different waiters again and again. A multi-key caller queues only for a key that is taken.
       if #KEYS == 1 then
         include('enqueue')
-        position = enqueue(key, waiterId, waitedMs, queueTtlMs)
+        position = enqueue(key, waiterId, waitTime, queueTtlMs)
       end
     elseif waiterId ~= '' then
       include('dequeue')

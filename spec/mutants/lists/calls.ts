@@ -53,8 +53,8 @@ export const CALL_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a caller that yields to one earlier waiter overtakes the next',
     file: 'lib/storage/lua/acquireMutex.lua',
-    text: 'RESERVATION_MS, enqueue(key, waiterId, waitedMs, queueTtlMs)',
-    replacement: 'RESERVATION_MS, enqueue(key, waiterId, queueTtlMs, waitedMs)',
+    text: 'RESERVATION_MS, enqueue(key, waiterId, waitTime, queueTtlMs)',
+    replacement: 'RESERVATION_MS, enqueue(key, waiterId, queueTtlMs, waitTime)',
     spec: 'spec/waiting/wait-queues.spec.ts',
     title: 'queues a caller that yields behind all earlier waiters',
   },

@@ -55,7 +55,9 @@ describe('ReleaseListener', () => {
       state: { kind: masterState },
       endpoint: { target: { kind: 'tcp' } },
     }));
-    const masterSet = { masters, quorum: 2, rounds: { leaveWaitQueues }, owner: 'us' } as unknown as MasterSet;
+    const rounds = { leaveWaitQueues };
+    const toMastersTime = (): undefined => undefined;
+    const masterSet = { masters, quorum: 2, rounds, owner: 'us', toMastersTime } as unknown as MasterSet;
     const options = { notify: true, retryTimeoutMs: 100, retryJitterMs: 50, keyPrefix: 'app:', ...overrides };
     return new ReleaseListener(masterSet, options as LockOptions, queues);
   }

@@ -1,15 +1,15 @@
 -- Adds a waiter to a wait queue.
 include('queueKeys')
 include('channel')
+include('waitTime')
 
 -- Adds a waiter to the queue, or refreshes its entry. Returns the number of waiters ahead of it, or -1 if it cannot
 -- rely on a notification and must poll. Queueing is optional, so no failure here (ACL, maxmemory) fails the script.
-local function enqueue(key, waiterId, waitedMs, queueTtlMs)
+local function enqueue(key, waiterId, waitTime, queueTtlMs)
   local queue = queueKey(key)
-  local time = redis.pcall('time')
-  if time.err then return -1 end
   -- Scoring by the start of the wait lets a waiter keep its position when it retries.
-  local startedMicros = string.format('%.0f', time[1] * 1000000 + time[2] - tonumber(waitedMs) * 1000)
+  local startedMicros = waitStartMicros(waitTime)
+  if not startedMicros then return -1 end
 
   local currentTtlMs = redis.pcall('pttl', queue)
   if type(currentTtlMs) == 'table' then return -1 end
@@ -17,7 +17,7 @@ local function enqueue(key, waiterId, waitedMs, queueTtlMs)
   if currentTtlMs < tonumber(queueTtlMs) and type(redis.pcall('pexpire', queue, queueTtlMs)) == 'table' then
     return -1
   end
-  local added = redis.pcall('zadd', queue, startedMicros, waiterId)
+  local added = redis.pcall('zadd', queue, string.format('%.0f', startedMicros), waiterId)
   if type(added) == 'table' then return -1 end
   local isNewQueue = currentTtlMs == -2
   if isNewQueue then redis.pcall('pexpire', queue, queueTtlMs) end

@@ -6,12 +6,12 @@
 include('queueKeys')
 
 -- If a live waiter has waited longer than the caller, reserves the free key for it and returns true.
-local function yieldToEarlierWaiter(key, waiterId, waitedMs, isPermit)
+local function yieldToEarlierWaiter(key, waiterId, waitTime, isPermit)
   local head = redis.pcall('zrange', queueKey(key), 0, MAX_EARLIER_WAITERS - 1, 'WITHSCORES')
   if not head[1] or head[1] == waiterId then return false end
-  local time = redis.pcall('time')
-  if time.err then return false end
-  local startedMicros = time[1] * 1000000 + time[2] - tonumber(waitedMs) * 1000
+  include('waitTime')
+  local startedMicros = waitStartMicros(waitTime)
+  if not startedMicros then return false end
 
   include('waiters')
   include('dequeue')
@@ -22,7 +22,7 @@ local function yieldToEarlierWaiter(key, waiterId, waitedMs, isPermit)
     -- A waiter for a semaphore has no use for the key of a mutex with the same name, and vice versa.
     if isPermitWaiter(otherId) ~= isPermit then return false end
 
-    if isSubscribed(otherId) and waiterAliveMs(key, otherId, waitedMs) > 0 then
+    if isSubscribed(otherId) and waiterAliveMs(key, otherId, waitTime) > 0 then
       -- The waiters ahead of this one are unresponsive, and must not get the reservation.
       for skipped = 1, i - 2, 2 do dequeue(key, head[skipped]) end
       reserveForNextWaiter(key)
