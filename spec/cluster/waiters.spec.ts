@@ -6,7 +6,8 @@ import { Subscription } from '../../lib/master/connection/Subscription';
 import { Rounds } from '../../lib/quorum/Rounds';
 import { RedisCluster } from '../support/cluster/RedisCluster';
 import { until } from '../support/until';
-import { waitUntilReady, seededBy, SLOTS } from './setup';
+import { firstScoreOn, untilSameScore } from '../waiting/scores';
+import { ownersOf, waitUntilReady, seededBy, SLOTS } from './setup';
 
 const TTL_MS = 600_000;
 /** Without a notification, a waiter retries only after this delay, which outlasts the test. */
@@ -42,6 +43,27 @@ describe('A waiter on a cluster', () => {
       await holder.releaseLock(null, 'key');
       await woken;
     }
+  });
+
+  it('has the same score in every voting slot', async () => {
+    const [holder, waiter] = [await open(0), await open(1)];
+    await holder.acquireLock(null, 'scored', TTL_MS);
+    await until(
+      async () => (await holder.inspect(null, 'scored')).holders[0]?.masters.length === 3,
+      'all have the lock',
+    );
+    const waiting = waiter.acquireLock(null, 'scored', TTL_MS, NEVER_MS);
+    const owners = await ownersOf(cluster);
+    await untilSameScore(() =>
+      Promise.all(
+        owners.map(async (owner) => {
+          const [queue] = (await owner.command('KEYS', 'redlock:waiting:{*}scored')) as readonly string[];
+          return queue === undefined ? NaN : firstScoreOn(owner, queue);
+        }),
+      ),
+    );
+    await holder.releaseLock(null, 'scored');
+    await waiting;
   });
 
   it('is notified only for its own key, even if another key looks like the same key with a hash tag', async () => {

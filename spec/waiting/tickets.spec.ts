@@ -1,37 +1,72 @@
 import { expect } from 'chai';
+import { stub } from 'sinon';
+import type { RedisLock } from '../../lib';
+import { GuardStore } from '../../lib/admission/GuardStore';
+import { LIFECYCLE } from '../../lib/api/internalMembers';
 import { toMasterTime } from '../../lib/protocol/guardScripts';
 import { ACQUIRE_MUTEX } from '../../lib/protocol/lockKinds';
-import { addressesOf, LONG, useLocks, useMasters } from '../support/locks';
-import type { Master } from '../support/Master';
+import { encodeWaitTime } from '../../lib/protocol/waitQueue';
+import { LONG, useLocks, useMasters } from '../support/locks';
+import { SentinelServer } from '../support/SentinelServer';
+import { startServers } from '../support/masters';
 import { until } from '../support/until';
-import { acquireEverywhere, inBackground, untilWaiting } from '../support/waiting';
+import { inBackground } from '../support/waiting';
+import { firstScoreOn, untilSameScore } from './scores';
 
-async function scoreOn(master: Master): Promise<number> {
-  const reply = await master.command('ZRANGE', 'redlock:waiting:key', 0, 0, 'WITHSCORES');
-  return Number((reply as unknown[]).flat()[1]);
-}
+const QUEUE = 'redlock:waiting:key';
 
 describe('The ticket of a waiter', () => {
   const locks = useLocks();
-  const masters = useMasters(3);
+  const masters = useMasters(3, startServers);
+  const open = locks.opener(masters);
 
-  it('gives it the same score on every master', async () => {
-    const config = { connections: addressesOf(masters) };
-    const [holder, waiter] = [await locks.open(config), await locks.open(config)];
-    await acquireEverywhere(holder, masters);
-    void inBackground(waiter.acquireLock('123', 'key', LONG, LONG));
-    await untilWaiting(masters, 'key');
-    await until(async () => new Set(await Promise.all(masters.map(scoreOn))).size === 1, 'the scores are equal');
+  /** Lets the holder take the lock on every master, and the waiter queue behind it. */
+  async function contend(
+    holder: RedisLock,
+    waiter: RedisLock,
+    keys: readonly string[],
+    held = {},
+    wanted = held,
+  ): Promise<void> {
+    await holder.acquireLease(null, 'key', LONG, held);
+    await until(async () => (await holder.inspect(null, 'key')).holders[0]?.masters.length === 3, 'all have the lock');
+    void inBackground(waiter.acquireLease(null, keys, LONG, { timeout: LONG, ...wanted }));
+  }
+  const readScores = (): Promise<readonly number[]> =>
+    Promise.all(masters.map((master) => firstScoreOn(master, QUEUE)));
+
+  for (const [kind, keys, held, wanted] of [
+    ['a mutex', ['key'], {}, {}],
+    ['a read lock', ['key'], {}, { shared: true }],
+    ['a permit', ['key'], { places: 1 }, { places: 1 }],
+    ['several keys', ['free', 'key'], {}, {}],
+  ] as const) {
+    it(`gives a wait for ${kind} the same score on every master`, async () => {
+      await contend(await open(), await open(), keys, held, wanted);
+      await untilSameScore(readScores);
+    });
+  }
+
+  it('gives a wait the same score in every Sentinel group', async () => {
+    const groups = masters.map(({ port }, index) => ({ name: `group${index}`, port, quorum: 2 }));
+    const sentinel = await SentinelServer.start(groups);
+    try {
+      const connections = groups.map(({ name }) => ({ sentinels: [`127.0.0.1:${sentinel.port}`], master_name: name }));
+      await contend(await locks.open({ connections }), await locks.open({ connections }), ['key']);
+      await untilSameScore(readScores);
+    } finally {
+      await sentinel.stop();
+    }
   });
 
-  for (const errorMs of [-90_300, 5200]) {
-    it(`is corrected by whole seconds if it is off by ${errorMs} ms`, async () => {
+  for (const errorMs of [-90_300, -700, 300, 5200]) {
+    it(`is corrected by the nearest number of whole seconds if it is off by ${errorMs} ms`, async () => {
       const master = masters[0] ?? expect.fail('no master');
       await master.command('SET', 'key', 'token');
       const beforeMs = Date.now();
       const ticket = (beforeMs + errorMs) * 1000 + 7;
       await master.command('EVAL', ACQUIRE_MUTEX.source, 1, 'key', 'other', 1000, '', 'a', `0 ${ticket}`, LONG, '', '');
-      const score = await scoreOn(master);
+      const score = await firstScoreOn(master, QUEUE);
       expect(score / 1000).to.be.within(beforeMs - 501, Date.now() + 501);
       expect(score % 1_000_000).to.equal(ticket % 1_000_000);
     });
@@ -44,5 +79,23 @@ describe('The ticket of a waiter', () => {
       return Math.round(toMasterTime({ time }, 0) - timeOrigin);
     });
     expect(corrections).to.eql([0, 195, -194]);
+  });
+
+  it("follows the median of the masters' clocks", async () => {
+    const masterSet = (await open())[LIFECYCLE].session?.masterSet;
+    const readings = [5_000, 90_000, 1_000].map((clockMs) => ({
+      record: { time: { clockMs, sentMs: 0, receivedMs: 0 } },
+    }));
+    const getter = stub(GuardStore.prototype, 'readings').get(() => readings);
+    try {
+      expect(masterSet?.toMastersTime(0)).to.be.closeTo(5_000, 1);
+    } finally {
+      getter.restore();
+    }
+  });
+
+  it('is left out if fake timers have made it NaN', () => {
+    const entry = { waiterId: 'a', startedMs: 0, ticketMs: NaN, queueTtlMs: LONG, reserveMs: 0, slowHolderId: '' };
+    expect(encodeWaitTime(entry)).to.be.a('number');
   });
 });

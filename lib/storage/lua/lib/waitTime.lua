@@ -1,6 +1,7 @@
 -- Reads a caller's wait time: how long it has waited so far, in ms, and optionally a space and its ticket. The ticket is
 -- the start of the wait in microseconds since the epoch, and is the same for every master. See waitQueue.ts.
 
+-- Returns how long the caller has waited, and its ticket or nil.
 local function parseWaitTime(waitTime)
   local space = string.find(waitTime, ' ', 1, true)
   if not space then return tonumber(waitTime) end
@@ -12,7 +13,7 @@ local function waitStartMicros(waitTime)
   local time = redis.pcall('time')
   if time.err then return nil end
   local waitedMs, ticket = parseWaitTime(waitTime)
-  -- This is late by the time that the request has travelled, which differs from master to master.
+  -- The estimate is late by the time that the request has travelled, which differs from master to master.
   local estimate = time[1] * 1000000 + time[2] - waitedMs * 1000
   if not ticket then return estimate end
   -- Correct the ticket only by whole seconds, normally none. A wrong ticket then gains or loses at most half a second,
