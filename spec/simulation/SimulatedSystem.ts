@@ -41,28 +41,33 @@ export class SimulatedSystem {
     private readonly fault: Partial<DeliberateFault>,
   ) {
     const environment = (this.environment = new Environment(schedule.seed));
+    const { regions } = schedule;
     this.isGuarded = fault.restartGuardMs !== 0;
     this.servers = new Servers((name) => {
       // Masters and clients each get half of the drift that `drift_factor` allows.
-      const clockRate = fault.clockRate ?? 1 + environment.random.between(-0.004, 0.004);
+      const clockRate = fault.clockRate ?? (regions === undefined ? 1 + environment.random.between(-0.004, 0.004) : 1);
       const server = new SimulatedServer(environment, name, clockRate, fault.rewrite);
       // An extra master joins masters that are already in use, so it copies their locks.
       server.mayRecover = parseMasterNumber(name) >= FIRST_EXTRA;
       server.hasReplica = schedule.lacksReplicas !== true;
       server.hasAppendOnlyFile = schedule.hasAppendOnlyFiles === true;
       server.cacheKeys = schedule.cacheKeys ?? 0;
+      server.changeClock(regions?.masterClocksMs[parseMasterNumber(name)] ?? 0);
       return server;
     });
     this.mainMembership = Array.from({ length: schedule.masters }, (_, number) => number);
     for (const number of this.mainMembership) this.servers.at(number);
     this.cluster = schedule.cluster === undefined ? null : new Cluster(environment, this.servers, schedule.cluster);
-    this.network = new Network(environment, this.servers, (process, server) => this.#latencyMs(process, server));
+    const jitter = regions === undefined ? undefined : LONG_DISTANCE_JITTER;
+    this.network = new Network(environment, this.servers, this.#latencyMs.bind(this), jitter);
     this.checker = new Checker(environment, this.servers, this.network, this.clients, schedule.isStrict ?? false);
     this.recipes = new RecipeCalls(environment, this.checker);
     if (schedule.hasQueues === true) this.checker.checkQueues(this.network);
+    if (regions !== undefined) this.checker.checkTurns(regions);
     // With overlapping memberships, an application may have to wait for the restart guard even without a fault.
     const haveOneMembership = schedule.applications?.every(({ masters }) => masters === null) ?? true;
-    this.checker.conditions.isFaultFree = schedule.latencyMs <= MAX_FAULT_FREE_LATENCY_MS && haveOneMembership;
+    const isNear = regions === undefined && schedule.latencyMs <= MAX_FAULT_FREE_LATENCY_MS;
+    this.checker.conditions.isFaultFree = isNear && haveOneMembership;
   }
 
   /** The current masters of every application that has been started. */
@@ -176,7 +181,7 @@ export class SimulatedSystem {
     const numbers = this.numbersOf(application);
     const record = this.isGuarded ? membershipIdsOf(this.#addressesOf(application), application.keyPrefix) : null;
     const handles = numbers.map((number) => this.#handleOf(number));
-    return new MasterSet(handles, record);
+    return new MasterSet(handles, record, this.schedule.regions?.quorum);
   }
 
   #handleOf(master: number): MasterHandle {
@@ -208,10 +213,13 @@ export class SimulatedSystem {
 
   #createClient(machine: Machine, name: string, application: Application, masters: MasterSet): Client {
     const { keyPrefix } = application;
+    const { regions } = this.schedule;
     const options = {
       restart_guard: this.fault.restartGuardMs ?? GUARD_MS,
       key_prefix: keyPrefix,
       outage_timeout: this.schedule.outageTimeoutMs ?? null,
+      // docs/regions.md advises this timeout.
+      ...(regions && { quorum: regions.quorum, connect_timeout: 10_000 }),
     };
     return new Client(
       this.environment,
@@ -224,6 +232,9 @@ export class SimulatedSystem {
   /** The latency between two machines stays the same when a process restarts. */
   #latencyMs({ machine }: SimulatedProcess, server: SimulatedServer): number {
     if (machine.name === GUEST) return 0.01;
+    const rows = this.schedule.regions?.roundTripsMs;
+    const roundTripMs = rows?.[this.#machines.indexOf(machine) % rows.length]?.[parseMasterNumber(server.name)];
+    if (roundTripMs !== undefined) return roundTripMs / 2;
     const link = `${machine.name} ${server.name}`;
     const latencyMs = this.#latenciesMs.get(link) ?? this.schedule.latencyMs * this.environment.random.between(0.3, 2);
     this.#latenciesMs.set(link, latencyMs);
@@ -242,5 +253,8 @@ const CLUSTER_FAILOVER_GRACE_MS = 15_000;
 
 /** Above this latency, the shortest TTLs may expire during a round even without a fault. */
 const MAX_FAULT_FREE_LATENCY_MS = 1;
+
+/** The latency of a long route is mostly its length, so it varies by a smaller fraction than in one data center. */
+const LONG_DISTANCE_JITTER = 0.05;
 
 const POLL_MS = 500;

@@ -13,6 +13,8 @@ describe('The library in a simulation with standalone masters', function () {
   itSurvivesMix('readers and semaphores', SEEDS / 2);
   itSurvivesMix('stalls', SEEDS);
   itSurvivesMix('moved names', SEEDS);
+  // These schedules have twice as many clients, and all of them contend.
+  itSurvivesMix('regions', 12);
   // Each of these schedules waits out four rollouts, so it takes several times as long.
   itSurvivesMix('one master to three and back', SEEDS / 10);
 });

@@ -2,6 +2,7 @@ import type { ReleaseOutcome } from '../../../lib';
 import type { Client, ClientObserver, ExtensionObserver, HeldLease } from '../Client';
 import type { Environment } from '../environment/Environment';
 import type { Network } from '../network/Network';
+import type { Regions } from '../schedule/Schedule';
 import type { Servers } from '../server/Servers';
 import { CallChecker } from './CallChecker';
 import { Conditions } from './Conditions';
@@ -15,6 +16,7 @@ import { QueueChecker } from './QueueChecker';
 import { RemainingLockChecker } from './RemainingLockChecker';
 import { RenewalChecker } from './RenewalChecker';
 import { SkipChecker } from './SkipChecker';
+import { TurnChecker } from './TurnChecker';
 import { Violations } from './Violations';
 
 /**
@@ -34,6 +36,7 @@ export class Checker implements ClientObserver {
   readonly #calls: CallChecker;
   readonly #failovers = new FailoverExemption();
   #queues: QueueChecker | null = null;
+  #turns: TurnChecker | null = null;
 
   constructor(
     private readonly environment: Environment,
@@ -59,9 +62,14 @@ export class Checker implements ClientObserver {
     this.#queues = new QueueChecker(this.environment, network, this.clients, this.violations);
   }
 
+  checkTurns(regions: Regions): void {
+    this.#turns = new TurnChecker(this.environment, this.clients, this.violations, regions);
+  }
+
   /** @param isInProcess whether the event ran in a client's process, and so has changed nothing on the masters */
   afterEvent(isInProcess: boolean): void {
     this.#queues?.afterEvent();
+    this.#turns?.afterEvent();
     this.#leases.afterEvent();
     this.#calls.afterEvent();
     this.skips.afterEvent();

@@ -8,12 +8,16 @@ export class Link {
   resetMs = 0;
   #cutUntilMs: Record<Direction, number> = { request: 0, reply: 0 };
 
-  /** @param latencyMs the mean one-way latency */
+  /**
+   * @param latencyMs the mean one-way latency
+   * @param jitter the largest deviation from it, as a fraction
+   */
   constructor(
     private readonly environment: Environment,
     readonly process: SimulatedProcess,
     readonly server: SimulatedServer,
     private readonly latencyMs: number,
+    private readonly jitter: number,
   ) {}
 
   /** Delays all data until the cut ends. Nothing is lost, because TCP retransmits it. */
@@ -36,7 +40,7 @@ export class Link {
     // TCP backs off between retransmissions, so a new connection may overtake an old one after a cut.
     const sentMs = this.environment.nowMs + remainingMs + this.environment.random.between(0, remainingMs);
     const slowMs = direction === 'request' ? this.server.slowness.delayMs : 0;
-    return sentMs + slowMs + this.latencyMs * this.environment.random.between(0.5, 1.5);
+    return sentMs + slowMs + this.latencyMs * this.environment.random.between(1 - this.jitter, 1 + this.jitter);
   }
 }
 

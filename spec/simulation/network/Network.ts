@@ -15,6 +15,7 @@ export class Network {
     private readonly environment: Environment,
     private readonly servers: Servers,
     private readonly latencyMs: (process: SimulatedProcess, server: SimulatedServer) => number,
+    private readonly jitter = 0.5,
   ) {}
 
   link(process: SimulatedProcess, server: SimulatedServer): Link {
@@ -22,7 +23,7 @@ export class Network {
     if (links === undefined) this.#links.set(process, (links = new Map<SimulatedServer, Link>()));
     let link = links.get(server);
     if (link === undefined) {
-      link = new Link(this.environment, process, server, this.latencyMs(process, server));
+      link = new Link(this.environment, process, server, this.latencyMs(process, server), this.jitter);
       links.set(server, link);
     }
     return link;

@@ -25,6 +25,8 @@ export interface Schedule {
   readonly sparesUsedAgoMs?: number;
   /** The mean latency between a client and a master. */
   readonly latencyMs: number;
+  /** Present if the masters are at fixed distances, which replace `latencyMs`. Such a schedule must not contain faults. */
+  readonly regions?: Regions;
   readonly steps: readonly Step[];
   /** `options.outage_timeout` of all clients. Default null. */
   readonly outageTimeoutMs?: number | null;
@@ -35,6 +37,16 @@ export interface Schedule {
   readonly isStrict?: boolean;
   /** Whether to check that the wait queues are fair. Such a schedule must not contain master faults. */
   readonly hasQueues?: boolean;
+}
+
+/** A deployment across zones or regions. */
+export interface Regions {
+  /** A row for each region of clients, and a column for each master. The clients are dealt to the regions in turn. */
+  readonly roundTripsMs: readonly (readonly number[])[];
+  /** `options.quorum` of all clients. */
+  readonly quorum: number;
+  /** How far the clock of each master is ahead. These clocks do not drift, but those of the clients do. */
+  readonly masterClocksMs: readonly number[];
 }
 
 /** An action or a fault, which starts `afterMs` after the previous step. */

@@ -6,6 +6,7 @@ import { movedNames } from './movedNames';
 import { procedures, roundTrips } from './procedures';
 import { queues } from './queues';
 import { recipes } from './recipes';
+import { regions } from './regions';
 import { rollingCuts } from './rollingCuts';
 import type { Schedule } from './Schedule';
 import { shortProcesses } from './shortProcesses';
@@ -102,6 +103,7 @@ const MIXES = {
   'one master to three and back': roundTrips,
   'readers and semaphores': sharing,
   queues,
+  regions,
   ...SHARED,
   stalls,
   'moved names': movedNames,
