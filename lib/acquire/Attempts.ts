@@ -233,7 +233,7 @@ export class Attempts {
     if (!masterVotes.some(({ vote }) => vote?.kind === 'none' && vote.error.kind === 'foreign-key')) return;
     const message =
       `The lock ${quoteKeys(keys)} cannot be acquired, because its key holds data that is not a lock or never expires. ` +
-      'Check it with redis-cli, and use another key or options.key_prefix';
+      'Check it with redis-cli, and use another key for this lock';
     this.session.masterSet.warnOnce(message, message, context);
   }
 
