@@ -82,6 +82,11 @@ export class SimulatedSystem {
     return GUARD_MS + (this.cluster === null ? 0 : CLUSTER_FAILOVER_GRACE_MS);
   }
 
+  /** The longest round trip between regions, or 0 if the schedule has none. */
+  get longestRoundTripMs(): number {
+    return Math.max(...(this.schedule.regions?.roundTripsMs.flat() ?? [0]));
+  }
+
   /** Advances the virtual time, and runs the checkers after every event. */
   advance(byMs: number): void {
     this.environment.runUntil(this.environment.nowMs + byMs, (isInProcess) => this.checker.afterEvent(isInProcess));
