@@ -45,7 +45,14 @@ for i, key in ipairs(KEYS) do
   if value == token then ownCount = ownCount + 1 end
 end
 
-if freeCount == #KEYS and mustYield == '1' then
+if freeCount == #KEYS and waiterId then
+  include('queueKeys')
+  local hasAny = false
+  for _, key in ipairs(KEYS) do hasAny = hasAny or hasQueueKeys(key, waiterId) end
+  if not hasAny then waiterId = nil end
+end
+
+if freeCount == #KEYS and waiterId and mustYield == '1' then
   include('yield')
   for _, key in ipairs(KEYS) do
     if yieldToEarlierWaiter(key, waiterId, waitTime, false) then

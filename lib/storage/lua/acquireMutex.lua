@@ -35,18 +35,12 @@ local token, ttlMs, fencingToken, waiterId, waitTime, queueTtlMs, mustYield = un
 local value, failure = readLockKey(key)
 if failure then return failure end
 
--- An instance that has waited once sends its waiter id with every attempt. Usually the key has no queue, so there is
--- nobody to yield to, and no entry to remove.
 if not value and waiterId then
   include('queueKeys')
-  -- The two keys can be in different hash slots, so a cluster node would reject one EXISTS for both.
-  if redis.pcall('exists', queueKey(key)) == 0 and redis.pcall('exists', keepaliveKey(key, waiterId)) == 0 then
-    waiterId = nil
-    mustYield = nil
-  end
+  if not hasQueueKeys(key, waiterId) then waiterId = nil end
 end
 
-if not value and mustYield == '1' then
+if not value and waiterId and mustYield == '1' then
   include('yield')
   if yieldToEarlierWaiter(key, waiterId, waitTime, false) then
     include('enqueue')

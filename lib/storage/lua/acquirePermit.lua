@@ -40,8 +40,13 @@ local token, ttlMs, fencingToken, waiterId, waitTime, queueTtlMs, mustYield, tak
 local value, failure = readLockKey(key)
 if failure then return failure end
 
+if not value and waiterId then
+  include('queueKeys')
+  if not hasQueueKeys(key, waiterId) then waiterId = nil end
+end
+
 local hasYielded = false
-if not value and mustYield == '1' then
+if not value and waiterId and mustYield == '1' then
   include('yield')
   include('permitKeys')
   include('token')

@@ -48,7 +48,8 @@ end
 
 -- writerAliveMs is positive if a live writer is ahead of the caller. Usually nobody waits, and there is no queue.
 local writerAliveMs = 0
-if not isReservedForUs and redis.pcall('exists', queueKey(key)) ~= 0 then
+local mayHaveQueue = isReservedForUs or redis.pcall('exists', queueKey(key)) ~= 0
+if mayHaveQueue and not isReservedForUs then
   include('readerQueue')
   writerAliveMs = earlierWriterAliveMs(key, waiterId, waitTime)
 end
@@ -73,7 +74,8 @@ if others.areReaders and (isOurs or others.count < MAX_READERS and writerAliveMs
   end
   -- The expiry is never brought forward: this may be a delayed first try, whose lock has since been extended.
   writeHolders(key, others, token, math.max(nowMs() + ttlMs, others.ownExpiryMs or 0))
-  if waiterId then
+  -- A release that pops the last waiter leaves no queue, but it leaves that waiter's keepalive.
+  if waiterId and (mayHaveQueue or redis.pcall('exists', keepaliveKey(key, waiterId)) ~= 0) then
     include('dequeue')
     include('readerQueue')
     dequeue(key, waiterId)

@@ -55,9 +55,9 @@ if waiterId == NO_NOTIFY or waiterId == '' and deletedCount == 0 and (removedCou
   return removedCount
 end
 
--- Even without a queue, the caller may have to return to it, or cancel its reservation of a key that was not deleted.
+-- Even without a queue, the caller may have to return to it, or cancel its reservation of a key that lacked its token.
 local shouldRequeue = waitTime and waitTime ~= ''
-local hasOwnWork = waiterId ~= '' and (shouldRequeue or deletedCount < #KEYS)
+local hasOwnWork = waiterId ~= '' and (shouldRequeue or removedCount < #KEYS)
 
 include('queueKeys')
 for _, key in ipairs(KEYS) do

@@ -15,3 +15,11 @@ end
 local function keepaliveKey(key, waiterId)
   return queueKey(key) .. ' ' .. waiterId
 end
+
+-- Whether the key has a wait queue, or this waiter still has a keepalive, which a release leaves when it pops a waiter.
+-- An instance that has waited once sends its waiter id with every attempt, so usually there is neither. A grant then has
+-- nobody to yield to and nothing to remove, and treats the caller as one that does not wait. An error counts as a yes.
+local function hasQueueKeys(key, waiterId)
+  -- The two keys can be in different hash slots, so a cluster node would reject one EXISTS for both.
+  return redis.pcall('exists', queueKey(key)) ~= 0 or redis.pcall('exists', keepaliveKey(key, waiterId)) ~= 0
+end
