@@ -51,11 +51,11 @@ if not isMasterAdmitted then
 end
 
 include('findLock')
-local states, otherHolders, isHeld, isUnclear = {}, {}, true, false
-for i, key in ipairs(KEYS) do
-  local state, others = findLock(key, ourTokens)
-  states[i] = state
-  otherHolders[i] = others or false
+-- Only a shared key gets an entry in `otherHolders`, so that the usual renewal does not pay for growing a table.
+local otherHolders, isHeld, isUnclear = {}, true, false
+for i = 1, #KEYS do
+  local state, others = findLock(KEYS[i], ourTokens)
+  if others then otherHolders[i] = others end
   isHeld = isHeld and state ~= 'gone' and state ~= 'unclear'
   isUnclear = isUnclear or state == 'unclear'
 end
@@ -63,14 +63,6 @@ if not isHeld then
   -- Only an admitted master can say that a lock is gone. Any other may just have forgotten it.
   if not isMasterAdmitted then return { NOT_ADMITTED_REPLY } end
   return isUnclear and { 'unclear' } or 0
-end
-
--- The TTL for our token: the requested one, unless a later extension has overtaken this request. That cannot have
--- happened while the key has only a previous token, because every extension writes the current one.
-local function chooseTtl(key, others, keyTtlMs)
-  local remainingMs = others and others.ownExpiryMs - nowMs() or keyTtlMs
-  local isOvertaken = maxReplacedMs and remainingMs > maxReplacedMs and findLock(key, { token }) ~= 'gone'
-  return isOvertaken and remainingMs or requestedTtlMs
 end
 
 -- Writes our token with its new TTL, and keeps the tokens of other readers. Returns an error reply, or nil.
@@ -86,10 +78,15 @@ local function writeToken(key, others, ttlMs)
 end
 
 local rejection = nil
-for i, key in ipairs(KEYS) do
-  local others = otherHolders[i]
+for i = 1, #KEYS do
+  local key, others = KEYS[i], otherHolders[i]
   local previousTtlMs = redis.call('pttl', key)
-  local ttlMs = chooseTtl(key, others, previousTtlMs)
+
+  -- Our token gets the requested TTL, unless a later extension has overtaken this request. That cannot have happened
+  -- while the key has only a previous token, because every extension writes the current one.
+  local remainingMs = others and others.ownExpiryMs - nowMs() or previousTtlMs
+  local isOvertaken = maxReplacedMs and remainingMs > maxReplacedMs and findLock(key, { token }) ~= 'gone'
+  local ttlMs = isOvertaken and remainingMs or requestedTtlMs
 
   local failure = writeToken(key, others, ttlMs)
   if failure then
@@ -102,7 +99,7 @@ for i, key in ipairs(KEYS) do
     -- PEXPIRE is enough only if the value is exactly our token. Otherwise write again, to update our expiry in a list,
     -- or to replace a previous token with which a second process could adopt the lock too. Redis checks maxmemory only
     -- until the first write of a script, so the write succeeds now.
-    local secondFailure = states[i] ~= 'own' and writeToken(key, others, ttlMs)
+    local secondFailure = (others or redis.pcall('get', key) ~= token) and writeToken(key, others, ttlMs)
     if secondFailure then return secondFailure end
   end
 

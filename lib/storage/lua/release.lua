@@ -32,7 +32,8 @@ if copyDeadline then
 end
 
 local removedCount, deletedCount = 0, 0
-for _, key in ipairs(KEYS) do
+for i = 1, #KEYS do
+  local key = KEYS[i]
   local wasRemoved, wasDeleted = removeToken(key, ourTokens)
   if wasRemoved then removedCount = removedCount + 1 end
   if wasDeleted then deletedCount = deletedCount + 1 end
@@ -60,7 +61,8 @@ local shouldRequeue = waitTime and waitTime ~= ''
 local hasOwnWork = waiterId ~= '' and (shouldRequeue or removedCount < #KEYS)
 
 include('queueKeys')
-for _, key in ipairs(KEYS) do
+for i = 1, #KEYS do
+  local key = KEYS[i]
   -- Usually nobody waits, and there is no queue.
   if hasOwnWork or redis.pcall('exists', queueKey(key)) ~= 0 then
     local position = -1

@@ -20,6 +20,8 @@ end
 -- An instance that has waited once sends its waiter id with every attempt, so usually there is neither. A grant then has
 -- nobody to yield to and nothing to remove, and treats the caller as one that does not wait. An error counts as a yes.
 local function hasQueueKeys(key, waiterId)
+  -- Calling keepaliveKey here would cost every free lock another closure, and a second call of queueKey.
+  local queue = queueKey(key)
   -- The two keys can be in different hash slots, so a cluster node would reject one EXISTS for both.
-  return redis.pcall('exists', queueKey(key)) ~= 0 or redis.pcall('exists', keepaliveKey(key, waiterId)) ~= 0
+  return redis.pcall('exists', queue) ~= 0 or redis.pcall('exists', queue .. ' ' .. waiterId) ~= 0
 end
