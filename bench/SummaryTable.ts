@@ -13,6 +13,8 @@ const TITLES = {
   handOver: 'ms from a release until a waiting process has the lock',
   sectionsOf2: 'ms per critical section, 2 competing processes',
   sectionsOf32: 'The same with 32 processes',
+  masterPerLock: 'µs of master CPU per lock',
+  masterPerWait: 'The same per second of waiting',
 } as const;
 
 type Scenario = keyof typeof TITLES;

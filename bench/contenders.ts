@@ -2,10 +2,11 @@
 import type { Endpoint } from './Endpoint';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
-import { Mutex, RedlockMutex } from 'redis-semaphore';
+import { type LockOptions, Mutex, RedlockMutex } from 'redis-semaphore';
 import Redlock from 'redlock';
 import type * as library from '../lib';
 import type { Contender } from './measure';
+import { waitOnce } from './waitOnce';
 
 const TTL_MS = 10_000;
 
@@ -23,7 +24,7 @@ export async function loadLibrary(version = THIS_VERSION): Promise<typeof librar
   return (await import(join(version, 'dist', 'index.js'))) as typeof library;
 }
 
-/** Opens a RedisLock on the masters. */
+/** Opens a RedisLock on the masters, and lets it wait once. */
 export async function openLock(
   masters: readonly Endpoint[],
   version = THIS_VERSION,
@@ -33,6 +34,7 @@ export async function openLock(
   const lock = new RedisLock();
   lock.configure({ connections: masters.map(({ host, port }) => ({ host, port })), options });
   await lock.open('bench');
+  await waitOnce(lock, masters);
   return lock;
 }
 
@@ -93,8 +95,7 @@ export async function redisSemaphore(masters: readonly Endpoint[], isRenewed = f
   return {
     name: 'redis-semaphore',
     pair: async (key) => {
-      const mutex =
-        clients.length === 1 ? new Mutex(clients[0] as Redis, key, options) : new RedlockMutex(clients, key, options);
+      const mutex = semaphoreMutex(clients, key, options);
       await mutex.acquire();
       await mutex.release();
     },
@@ -102,12 +103,16 @@ export async function redisSemaphore(masters: readonly Endpoint[], isRenewed = f
   };
 }
 
-async function connectAll(masters: readonly Endpoint[]): Promise<Redis[]> {
+export function semaphoreMutex(clients: Redis[], key: string, options: LockOptions): Mutex | RedlockMutex {
+  return clients.length === 1 ? new Mutex(clients[0] as Redis, key, options) : new RedlockMutex(clients, key, options);
+}
+
+export async function connectAll(masters: readonly Endpoint[]): Promise<Redis[]> {
   const clients = masters.map(({ host, port }) => new Redis({ host, port }));
   await Promise.all(clients.map((client) => client.ping()));
   return clients;
 }
 
-async function closeAll(clients: readonly Redis[]): Promise<void> {
+export async function closeAll(clients: readonly Redis[]): Promise<void> {
   await Promise.all(clients.map((client) => client.quit()));
 }

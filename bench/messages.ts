@@ -4,7 +4,7 @@ import type { Endpoint } from './Endpoint';
 /** The library being measured: this one, or the `redlock` package by itself. */
 export const SIDES = ['this library', 'redlock alone'] as const;
 export type Side = (typeof SIDES)[number];
-/** The libraries that are compared without contention. */
+/** The libraries that are compared without contention, and in their cost to the masters. */
 export const LIBRARIES = [...SIDES, 'redis-semaphore'] as const;
 export type Library = (typeof LIBRARIES)[number];
 /** The side to which all ratios refer. */

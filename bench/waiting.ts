@@ -1,12 +1,11 @@
-/** A common interface to both libraries for the measurements in which callers wait for a lock. */
-import { Redis } from 'ioredis';
+/** A common interface to the libraries for the measurements in which callers wait for a lock. */
 import Redlock, { ExecutionError } from 'redlock';
-import { loadLibrary, openLock } from './contenders';
+import { closeAll, connectAll, loadLibrary, openLock, semaphoreMutex } from './contenders';
 import type { Endpoint } from './Endpoint';
-import type { Side } from './messages';
+import type { Library } from './messages';
 
 const TTL_MS = 10_000;
-/** The retry settings for `redlock`, which match this library's defaults. */
+/** The retry settings for the other libraries, which match this library's defaults. */
 const RETRY_SETTINGS = { retryDelay: 100, retryJitter: 50 };
 
 /** A client that waits for locks, with its own connections. */
@@ -16,8 +15,9 @@ export interface Client {
   close(): Promise<void>;
 }
 
-export function openClient(side: Side, masters: readonly Endpoint[], version?: string): Promise<Client> {
-  return side === 'this library' ? openLibrary(masters, version) : openRedlock(masters);
+export function openClient(name: Library, masters: readonly Endpoint[], version?: string): Promise<Client> {
+  if (name === 'this library') return openLibrary(masters, version);
+  return name === 'redlock alone' ? openRedlock(masters) : openRedisSemaphore(masters);
 }
 
 async function openLibrary(masters: readonly Endpoint[], version?: string): Promise<Client> {
@@ -39,8 +39,7 @@ async function openLibrary(masters: readonly Endpoint[], version?: string): Prom
 }
 
 async function openRedlock(masters: readonly Endpoint[]): Promise<Client> {
-  const clients = masters.map(({ host, port }) => new Redis({ host, port }));
-  await Promise.all(clients.map((client) => client.ping()));
+  const clients = await connectAll(masters);
   const redlock = new Redlock(clients as never, RETRY_SETTINGS);
   return {
     acquire: async (key, timeoutMs) => {
@@ -54,8 +53,18 @@ async function openRedlock(masters: readonly Endpoint[]): Promise<Client> {
         return null;
       }
     },
-    close: async () => {
-      await Promise.all(clients.map((client) => client.quit()));
+    close: () => closeAll(clients),
+  };
+}
+
+async function openRedisSemaphore(masters: readonly Endpoint[]): Promise<Client> {
+  const clients = await connectAll(masters);
+  const options = { lockTimeout: TTL_MS, refreshInterval: 0, retryInterval: RETRY_SETTINGS.retryDelay };
+  return {
+    acquire: async (key, timeoutMs) => {
+      const mutex = semaphoreMutex(clients, key, { ...options, acquireTimeout: timeoutMs });
+      return (await mutex.tryAcquire()) ? () => mutex.release() : null;
     },
+    close: () => closeAll(clients),
   };
 }
