@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { BadRequestException, ConfigException } from 'pip-services4-commons-node';
-import { Descriptor, References, type RedisLock } from '../../lib';
+import { Context, Descriptor, References, type RedisLock } from '../../lib';
 import { addressesOf, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
 
 /** Passes a value that only JavaScript callers can pass. */
@@ -56,16 +56,33 @@ describe('Arguments in the order that the redlock package uses', () => {
     }
   });
 
-  it('are not suspected when the key is simply a number', async () => {
+  it('are not suspected when an ID that is not a string follows a context', async () => {
+    for (const context of [null, undefined, Context.fromTraceId('trace')]) {
+      for (const id of [17, 17n, { toString: () => '17' }]) {
+        const { message } = await thrownBy(
+          lock.tryAcquireLock(context, untyped(id), 1000),
+          BadRequestException,
+          'BAD_KEY',
+        );
+
+        expect(message)
+          .to.include('must be a string')
+          .and.not.match(/context|write/);
+      }
+    }
+  });
+
+  it('are named as one possible cause when the first argument could be a key', async () => {
     for (const call of [
       () => lock.acquireLock('trace', untyped(17), 1000),
       () => lock.acquire('trace', untyped(17)),
+      () => lock.acquire(untyped(4), untyped(17)),
       () => lock.withLock('trace', untyped(17), 1000, callback),
       () => lock.releaseLock('trace', untyped(17)),
     ]) {
       const { message } = await thrownBy(call(), BadRequestException, 'BAD_KEY');
 
-      expect(message).to.match(/the key is the number 17: write \w+\(null, keys?\b/);
+      expect(message).to.match(/must be a string, but is the number 17\. If .* context.* write \w+\(null, keys?\b/);
     }
   });
 
