@@ -25,6 +25,9 @@ interface QueueingClient extends RedisClient {
     readonly commandTimeout?: number;
     readonly socketTimeout?: number;
     readonly maxRetriesPerRequest?: number | null;
+    readonly commandTimeoutIncludesOfflineQueue?: boolean;
+    readonly enableAutoPipelining?: boolean;
+    readonly redisOptions?: { readonly commandTimeout?: unknown };
   };
 }
 
@@ -38,9 +41,12 @@ export function watchClients(clients: ReadonlySet<RedisClient>, attemptCount: nu
   const watched = [...clients].map((client: QueueingClient) => ({ client, earlierFlushes: flushCountOf(client) }));
   return (isCutOff = false) =>
     isMajority(watched, ({ client, earlierFlushes }) => {
-      const timeouts = Math.floor((performance.now() - startedMs) / commandLifetimeMs(client));
-      // A Cluster client ignores these limits among its own options, although programs often put them there.
-      const failures = client.isCluster === true ? 0 : Math.max(timeouts, flushCountOf(client) - earlierFlushes);
+      const elapsedMs = performance.now() - startedMs;
+      // A Cluster client ignores the limits of a standalone client among its own options, although programs often put them there.
+      const failures =
+        client.isCluster === true
+          ? Math.floor(elapsedMs / clusterQueueTimeoutMs(client))
+          : Math.max(Math.floor(elapsedMs / commandLifetimeMs(client)), flushCountOf(client) - earlierFlushes);
       return acceptsCommands(client, isReady(client, isCutOff)) && failures < attemptCount;
     });
 }
@@ -60,6 +66,16 @@ function acceptsCommands({ status, manuallyClosing, options }: QueueingClient, i
   if (status === undefined || status === 'end' || manuallyClosing === true) return false;
   const reconnects = options?.retryStrategy !== null && options?.clusterRetryStrategy !== null;
   return isConnected || (options?.enableOfflineQueue !== false && reconnects);
+}
+
+/**
+ * How long a Cluster client keeps a command in its offline queue. `ioredis` sets no timer for a pipelined command, or if the
+ * timeout is a string from an environment variable. Such a client rides out a restart, so the call must not give up either.
+ */
+function clusterQueueTimeoutMs({ options = {} }: QueueingClient): number {
+  const isQueueTimed = options.commandTimeoutIncludesOfflineQueue === true && options.enableAutoPipelining !== true;
+  const timeoutMs = options.redisOptions?.commandTimeout;
+  return isQueueTimed && typeof timeoutMs === 'number' ? timeoutMs : Infinity;
 }
 
 /** When a command for a silent server would fail. At each `socketTimeout`, the client would reconnect and use up one retry. */

@@ -1,10 +1,11 @@
 /** The wait for an outage reads two undocumented members of the application's clients, which any release could rename. */
 import { expect } from 'chai';
+import type { Cluster as ClusterClient } from 'ioredis';
 import { watchClients } from '../../lib/compat/clientStates';
 import { Redlock } from '../../lib/redlock';
 import { freePort } from '../support/freePort';
 import { RedisServer } from '../support/RedisServer';
-import { LONG, until } from '../support/until';
+import { LONG, PATIENT_MS, until } from '../support/until';
 import { classesOf, QUEUEING_PACKAGES } from './queueingClients';
 
 for (const name of QUEUEING_PACKAGES) {
@@ -75,3 +76,47 @@ for (const name of QUEUEING_PACKAGES) {
     }
   });
 }
+
+describe('A Cluster client of ioredis with commandTimeoutIncludesOfflineQueue', () => {
+  let server: RedisServer;
+  const clients: ClusterClient[] = [];
+
+  before(async () => {
+    const addresses = ['--cluster-port', String(await freePort()), '--cluster-announce-ip', '127.0.0.1'];
+    server = await RedisServer.start({ args: ['--cluster-enabled', 'yes', ...addresses] });
+    await server.command('CLUSTER', 'ADDSLOTSRANGE', 0, 16383);
+  });
+  after(async () => {
+    for (const client of clients) client.disconnect();
+    await server.stop();
+  });
+
+  it('ends the wait when it rejects a queued command, which it does not do with pipelining or a string', async () => {
+    // The timeout that applies is the longest, so the others would have expired before it.
+    for (const [timeout, enableAutoPipelining] of [
+      [1_500, false],
+      ['1000', false],
+      [1_000, true],
+    ] as const) {
+      const redisOptions = { disconnectTimeout: 0, commandTimeout: timeout as number };
+      const options = { commandTimeoutIncludesOfflineQueue: true, enableAutoPipelining, redisOptions };
+      clients.push(
+        new (classesOf('ioredis').Cluster)([{ host: '127.0.0.1', port: server.port }], options).on('error', () => {}),
+      );
+    }
+    await until(() => clients.every(({ status }) => status === 'ready'), 'the clients are ready', PATIENT_MS);
+    await server.kill();
+    // An idle Cluster client would not notice the outage.
+    for (const client of clients) client.get('a').catch(() => {});
+    await until(() => clients.every(({ status }) => status !== 'ready'), 'the clients notice the outage');
+
+    const calls = clients.map((client) => {
+      const call = { wouldWait: watchClients(new Set([client]), 1), isQueued: true };
+      client.eval('return 1', 1, 'a').catch(() => (call.isQueued = false));
+      return call;
+    });
+    await until(() => calls.some(({ isQueued, wouldWait }) => !isQueued && !wouldWait()), 'one wait has ended');
+
+    expect(calls.map(({ isQueued, wouldWait }) => isQueued && wouldWait())).to.eql([false, true, true]);
+  });
+});

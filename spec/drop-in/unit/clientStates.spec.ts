@@ -47,6 +47,23 @@ describe('Watching the clients of a Redlock', () => {
     });
   }
 
+  const TIMED_QUEUE = { commandTimeoutIncludesOfflineQueue: true, redisOptions: { commandTimeout: 500 } };
+  for (const [setting, overrides, waits] of [
+    ['a commandTimeout that includes its queue', {}, false],
+    ['a commandTimeout that excludes its queue', { commandTimeoutIncludesOfflineQueue: false }, true],
+    ['a commandTimeout that is a string', { redisOptions: { commandTimeout: '500' } }, true],
+    ['no redisOptions', { redisOptions: undefined }, true],
+    ['automatic pipelining', { enableAutoPipelining: true }, true],
+  ] as const) {
+    it(`${waits ? 'goes on' : 'ends'} after one timeout for each attempt if a Cluster client has ${setting}`, () => {
+      const now = stub(performance, 'now').returns(0);
+      const client = clientWith({ isCluster: true, options: { ...TIMED_QUEUE, ...overrides } });
+      const wouldWait = watchClients(new Set([client]), 3);
+
+      expect([1_499, 1_500].map((ms) => now.returns(ms) && wouldWait())).to.eql([true, waits]);
+    });
+  }
+
   it('follows the majority', () => {
     expect(watchClients(setOf('ready', 'reconnecting', 'end'), 1)()).to.equal(true);
     expect(watchClients(setOf('ready', 'end'), 1)()).to.equal(false);
