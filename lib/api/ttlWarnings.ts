@@ -39,7 +39,7 @@ export function warnIfTtlTooLong(
       ? `${problem} A lock with such a TTL stays taken for that long if its holder crashes. ` +
         `${advice}, which ends this warning and keeps such locks safe if you add servers`
       : `${problem} If most masters lose their data or the set of masters changes, the lock may be granted again ` +
-        `while it is held. ${advice}`;
+        `while it is held. ${advice}. New locks then stop for that long after most masters restart`;
   masterSet.warnOnce(message, 'long ttl', context, { code: 'ttl-too-long', ttlMs });
 }
 
@@ -67,7 +67,8 @@ export function warnIfTtlTooShort(
     const message =
       `${subject} is shorter than twice options.node_timeout (${nodeTimeoutMs} ms), ` +
       'so waiting for one unresponsive master can use up the whole TTL. ' +
-      `Use a longer ${setting} or a shorter options.node_timeout${ttlMs < SECOND_MS ? `. ${UNIT_HINT}` : ''}`;
+      `Use a longer ${setting}, or a shorter options.node_timeout if the masters always reply well within it` +
+      (ttlMs < SECOND_MS ? `. ${UNIT_HINT}` : '');
     masterSet.warnOnce(message, `${setting} below node_timeout`, context, { code: 'ttl-too-short', ttlMs });
   } else {
     const message = `${subject} is unusually short. ${UNIT_HINT}`;

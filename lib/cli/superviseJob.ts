@@ -121,5 +121,7 @@ function reportUnstoppable(key: string, pids: readonly number[]): void {
 function reportBackground(key: string, job: ProcessTree): void {
   const names = job.processes().map(({ pid, name }) => `${name} (${pid})`);
   const holders = names.length === 0 ? 'a process that it started' : names.join(', ');
-  log(`The command has exited, but the lock ${key} is still held for ${holders}. Use --close to release it at once`);
+  log(
+    `The command has exited, but the lock ${key} is still held for ${holders}. Use --close to release it at once, if background processes may run without it`,
+  );
 }

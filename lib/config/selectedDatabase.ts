@@ -1,4 +1,5 @@
 /** Determines which database an injected client is using, which may differ from the one in its options. */
+import { STOP_FIRST } from '../contract/remedies';
 import { withTimeout } from '../runtime/sleep';
 import { isCluster, readClientSettings } from './clientSettings';
 import { isSentinelClient } from './sentinelClient';
@@ -56,7 +57,7 @@ export async function selectedDatabase(
     const warning =
       `Could not find out which database the client in ${path} has selected, because CLIENT INFO failed or got no ` +
       'reply in time. The lock uses database 0. To choose the database and remove this warning, pass the database ' +
-      'option to createClient()';
+      `option to createClient(). A database other than 0 moves the locks. ${STOP_FIRST}`;
     return { db: fallback, warning: configured === null ? warning : null };
   }
   const warning =

@@ -6,6 +6,7 @@
  */
 
 import { hashTagOf } from '../config/MasterEndpoint';
+import { FOLLOW_THE_MASTER } from '../contract/remedies';
 import { MasterError } from '../master/errors';
 import type { Master } from '../master/Master';
 import type { ServerInfo } from '../master/ServerInfo';
@@ -48,7 +49,7 @@ function serverKeyOf({ endpoint }: Master, { runId }: ServerInfo): string {
 function replicaError({ address, endpoint }: Master): MasterError {
   const { kind } = endpoint.target;
   if (kind !== 'sentinel' && kind !== 'slot') {
-    return new MasterError(address, 'replica', 'is a replica; configure the address of its master instead');
+    return new MasterError(address, 'replica', `is a replica; ${FOLLOW_THE_MASTER}`);
   }
   const source = kind === 'slot' ? 'the cluster reports' : 'the Sentinels report';
   const message = `the server that ${source} as master is still a replica; waiting for the failover to finish`;

@@ -45,7 +45,9 @@ describe('A connection to the wrong kind of server', () => {
     await shard.command('CLUSTER', 'ADDSLOTSRANGE', 0, 5000);
     const { message } = await thrownBy(create([shard]).open('123'), ConfigException, 'NOT_A_MASTER');
 
-    expect(message).to.include('serves only 5001 of 16384 slots; configure cluster: ');
+    expect(message)
+      .to.include('serves only 5001 of 16384 slots; configure cluster: ')
+      .and.include('Stop all processes');
   });
 
   it('causes a warning for a cluster node that serves all keys', async () => {
@@ -115,6 +117,10 @@ describe('A connection to the wrong kind of server', () => {
     await server.command('CONFIG', 'SET', 'min-replicas-to-write', 1);
     await thrownBy(lock.tryAcquireLock('123', 'key', LONG), ConnectionException, 'NO_QUORUM');
     expect(lastError()).to.match(/^too-few-replicas: NOREPLICAS/);
+    // Lowering the setting on a master that has been replaced would give a lock two holders.
+    expect(lastError())
+      .to.match(/failover.*min-replicas-to-write/)
+      .and.not.include('lower');
 
     await server.command('CONFIG', 'SET', 'min-replicas-to-write', 0);
     expect(await lock.tryAcquireLock('123', 'key', LONG)).to.equal(true);

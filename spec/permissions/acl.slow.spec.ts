@@ -206,7 +206,7 @@ describe('The ACL permissions of a lock', function () {
     const { details } = await thrownBy(create({ notify: false }).open('123'), ConnectionException, 'NO_QUORUM');
     for (const { port } of servers) {
       expect(details.getAsString('masters')).to.include(
-        `127.0.0.1:${port}: no-permission (the ACL user lacks ~app:* +pttl +hset: to fix this, run: ` +
+        `127.0.0.1:${port}: no-permission (the ACL user lacks ~app:* +pttl +hset: run this command, followed by ACL SAVE or CONFIG REWRITE: ` +
           "ACL SETUSER app '~app:*' +pttl +hset)",
       );
     }
@@ -251,7 +251,9 @@ describe('The ACL permissions of a lock', function () {
     expect(suggestedRules(message)).to.have.members(permissions);
     expect(message).to.include('the ACL user lacks +eval +evalsha ');
     expect(message).to.include(', and the optional +client|id +client|info +client|kill +script|load ');
-    expect(message).to.include('&redlock:free:* +pubsub|numsub +subscribe; to fix this, run: ACL SETUSER app ');
+    expect(message).to.include(
+      '&redlock:free:* +pubsub|numsub +subscribe; run this command, followed by ACL SAVE or CONFIG REWRITE: ACL SETUSER app ',
+    );
 
     const [server] = servers;
     await server?.command('ACL', 'SETUSER', 'app', ...suggestedRules(message));
@@ -301,7 +303,8 @@ describe('The ACL permissions of a lock', function () {
     const lock = create({ notify: false });
     await lock.open('123');
     expect(await lock.tryAcquireLock('123', 'key', LONG)).to.equal(true);
-    const reason = 'the ACL user lacks +set; to fix this, run: ACL SETUSER app +set';
+    const reason =
+      'the ACL user lacks +set; run this command, followed by ACL SAVE or CONFIG REWRITE: ACL SETUSER app +set';
     const named = `no-permission (${reason})`;
     expect(warnings).to.deep.equal([`Redis master 127.0.0.1:${servers[0]?.port} cannot vote: ${named}`]);
     expect(lock.getStatus().masters.map(({ state }) => state)).to.deep.equal(['unavailable', 'ready', 'ready']);

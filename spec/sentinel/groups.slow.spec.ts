@@ -174,7 +174,7 @@ describe('Masters behind Sentinels', function () {
     const { message } = await thrownBy(lock.open('123'), ConnectionException, 'NO_QUORUM');
 
     expect(message).to.include(
-      `no-sentinel (127.0.0.1:${port} is not a Sentinel; if it is a master, ` +
+      `no-sentinel (127.0.0.1:${port} is not a Sentinel; list the Sentinels, whose default port is 26379. If this master has none, ` +
         `configure host: 127.0.0.1, port: ${port} instead of sentinels and master_name)`,
     );
   });

@@ -1,5 +1,6 @@
 /** Turns the results of ACL permission checks into a message with the command that grants what is missing. */
 
+import { THEN_SAVE_USERS } from '../../contract/remedies';
 import { isKeySpecific, type MasterError } from '../errors';
 import type { ScriptArgument } from '../Script';
 
@@ -47,7 +48,7 @@ export function describeMissingPermissions(
   const optionalNote = optional.length === 0 ? '' : `, and the optional ${optional.join(' ')}`;
   const command = ['ACL SETUSER', ...[user, ...required, ...optional].map(shellQuote)].join(' ');
   const uncheckedNote = describeUncheckedPatterns(deniedByAcl, checks);
-  return `the ACL user lacks ${required.join(' ')}${optionalNote}; to fix this, run: ${command}${uncheckedNote}`;
+  return `the ACL user lacks ${required.join(' ')}${optionalNote}; run this command, ${THEN_SAVE_USERS}: ${command}${uncheckedNote}`;
 }
 
 /**
@@ -58,7 +59,7 @@ export function describeMissingPermissions(
  */
 export function describeMissingDatabase(denied: readonly FailedCheck[], db: number): string | null {
   if (!denied.some(({ error }) => error.message.includes('access database'))) return null;
-  return `the ACL user may not use database ${db}; add ${db} to the user's databases (db=), or configure another db`;
+  return `the ACL user may not use database ${db}; add ${db} to the user's databases (db=), or configure the db in which your other processes lock`;
 }
 
 /** Quotes a word so that it can be pasted into both redis-cli and a shell. */

@@ -9,7 +9,8 @@ const VOTING_SLOTS = 3;
 
 /** With `noeviction`, a full server rejects writes, so following the advice would break a cache on the same server. */
 const ADVICE_FOR_CACHE =
-  'If this server holds a cache, which would then reject writes, move the locks to another server instead';
+  'If this server holds a cache, which would then reject writes, move the locks to another server instead. ' +
+  'Stop all processes for that move, or replace one of several masters at a time';
 
 /**
  * Emits the warnings that apply to the server behind a master.
@@ -46,11 +47,14 @@ export function warnAboutServer(
   if (durable && !isDurable(server)) {
     const reason = server.hasAppendOnlyFile
       ? 'it is replicated, and a failover can lose writes. Remove the option'
-      : 'appendonly is off. Set appendonly yes and appendfsync always, or remove the option';
+      : 'appendonly is off. Remove the option, or set appendonly yes and appendfsync always. ' +
+        'Use CONFIG SET before you save these settings, because turning appendonly on by a restart loses the data';
     warn(`options.durable is ignored for Redis master ${label}, because ${reason}`, `durability ${runId}`);
   }
   if (endpoint.target.kind === 'sentinel' && !server.hasMinReplicas) {
-    const remedy = 'To limit this, set min-replicas-to-write and min-replicas-max-lag';
+    // With one replica, or with a value of 2, the promoted server would reject writes after a failover.
+    const remedy =
+      'To limit this, run two replicas, and then set min-replicas-to-write 1 and min-replicas-max-lag 1 on every server';
     warn(
       `Redis master ${label} would keep granting locks if it were cut off from its Sentinels and replaced. ${remedy}`,
     );
@@ -71,7 +75,8 @@ function sharedPrimaryWarning(mastersOnServer: readonly Master[]): string {
     return `${problem} Move ${toMove} to a primary that serves none of the slots 5399, 10845 and 16305; add one if necessary.`;
   }
   return (
-    `${problem} Move ${toMove} to two other primaries. If the cluster has only one shard, add two shards, or use ` +
+    `${problem} Move ${toMove} to two other primaries, and wait for "redlock status --all" to succeed in between. ` +
+    'If the cluster has only one shard, add two shards, or use ' +
     'three independent servers, or connect to the node as a single host, which does not pause but can lose a held ' +
     `lock in a failover. ${HOST_OR_CLUSTER}`
   );

@@ -34,7 +34,7 @@ describe('A mistyped setting that would name another lock', () => {
     it(`causes a warning in ${JSON.stringify(config)}`, () => {
       const { warnings } = parseConfig(config);
       expect(warnings).to.have.length(1);
-      expect(warnings[0]).to.include(`${key} is an empty section or list`);
+      expect(warnings[0]).to.include(`${key} is an empty section or list`).and.include('Stop all processes');
     });
   }
 

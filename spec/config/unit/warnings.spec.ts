@@ -69,14 +69,14 @@ describe('The warnings about a configuration', () => {
         credentials: { b: { password: 'p' } },
       },
       [
-        'connection is ignored because connections is set. Remove one of them',
-        'credential is ignored because credentials is set. Remove one of them',
+        'connection is ignored because connections is set. Remove connection',
+        'credential is ignored because credentials is set. Remove credential',
       ],
     ],
     [
       'connection and connections when both are strings',
       { connection: 'redis://:hunter2@a', connections: 'redis://:hunter2@b' },
-      ['connection is ignored because connections is set. Remove one of them'],
+      ['connection is ignored because connections is set. Remove connection'],
     ],
     [
       'unknown keys of connections',

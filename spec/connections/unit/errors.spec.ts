@@ -259,3 +259,16 @@ describe('MasterError', () => {
     expect(error.name).to.equal('MasterError');
   });
 });
+
+describe('The remedy for an error reply', () => {
+  for (const [reply, precaution] of [
+    ["READONLY You can't write against a read only replica.", /Sentinels/],
+    ["OOM command not allowed when used memory > 'maxmemory'.", /without flushing/],
+    ['WRONGTYPE Operation against a key holding the wrong kind of value', /key_prefix.*Stop all processes/],
+    ["CROSSSLOT Keys in request don't hash to the same slot", /key_prefix.*Stop all processes/],
+  ] as const) {
+    it(`includes the precaution that makes it safe to follow: ${reply}`, () => {
+      expect(fromErrorReply('a:6379', new Error(reply)).message).to.match(precaution);
+    });
+  }
+});

@@ -1,0 +1,11 @@
+/** Advice that several messages share. Each text includes the step without which following it would do harm. */
+
+/** Follows advice that renames or moves locks. In a rolling update, old and new processes would both get the same lock. */
+export const STOP_FIRST =
+  'Stop all processes before such a change, because old and new ones would not exclude each other';
+
+/** The address of the server that is the master today would stop working at the next failover. */
+export const FOLLOW_THE_MASTER = 'use its Sentinels, or an address that always leads to the master';
+
+/** Precedes an `ACL SETUSER` command, whose effect would otherwise end at the server's next restart. */
+export const THEN_SAVE_USERS = 'followed by ACL SAVE or CONFIG REWRITE';
