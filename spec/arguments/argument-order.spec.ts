@@ -82,7 +82,9 @@ describe('Arguments in the order that the redlock package uses', () => {
     ]) {
       const { message } = await thrownBy(call(), BadRequestException, 'BAD_KEY');
 
-      expect(message).to.match(/must be a string, but is the number 17\. If .* context.* write \w+\(null, keys?\b/);
+      expect(message).to.match(
+        /must be a string( or an array of strings)?, but is the number 17\. If .* context.* write \w+\(null, keys?\b/,
+      );
     }
   });
 
