@@ -18,6 +18,7 @@ interface QueueingClient extends RedisClient {
   readonly manuallyClosing?: boolean;
   /** How often the client has tried to reconnect in this outage. It stays 0 in a `lazyConnect` client that was never used. */
   readonly retryAttempts?: number;
+  readonly sendCommand?: unknown;
   readonly options?: {
     readonly enableOfflineQueue?: boolean;
     readonly retryStrategy?: unknown;
@@ -72,10 +73,12 @@ function acceptsCommands({ status, manuallyClosing, options }: QueueingClient, i
  * How long a Cluster client keeps a command in its offline queue. `ioredis` sets no timer for a pipelined command, or if the
  * timeout is a string from an environment variable. Such a client rides out a restart, so the call must not give up either.
  */
-function clusterQueueTimeoutMs({ options = {} }: QueueingClient): number {
+function clusterQueueTimeoutMs({ options = {}, sendCommand }: QueueingClient): number {
   const isQueueTimed = options.commandTimeoutIncludesOfflineQueue === true && options.enableAutoPipelining !== true;
   const timeoutMs = options.redisOptions?.commandTimeout;
-  return isQueueTimed && typeof timeoutMs === 'number' ? timeoutMs : Infinity;
+  if (!isQueueTimed || typeof timeoutMs !== 'number') return Infinity;
+  // `ioredis` 5 and `iovalkey` keep the option but ignore it, and a client does not tell its version.
+  return String(sendCommand).includes('commandTimeoutIncludesOfflineQueue') ? timeoutMs : Infinity;
 }
 
 /** When a command for a silent server would fail. At each `socketTimeout`, the client would reconnect and use up one retry. */

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { Cluster } from 'ioredis';
 import { restore, stub } from 'sinon';
 import { areConnected, watchClients } from '../../../lib/compat/clientStates';
 
@@ -47,6 +48,7 @@ describe('Watching the clients of a Redlock', () => {
     });
   }
 
+  const sendCommand: unknown = Reflect.get(Cluster.prototype, 'sendCommand');
   const TIMED_QUEUE = { commandTimeoutIncludesOfflineQueue: true, redisOptions: { commandTimeout: 500 } };
   for (const [setting, overrides, waits] of [
     ['a commandTimeout that includes its queue', {}, false],
@@ -57,12 +59,23 @@ describe('Watching the clients of a Redlock', () => {
   ] as const) {
     it(`${waits ? 'goes on' : 'ends'} after one timeout for each attempt if a Cluster client has ${setting}`, () => {
       const now = stub(performance, 'now').returns(0);
-      const client = clientWith({ isCluster: true, options: { ...TIMED_QUEUE, ...overrides } });
+      const client = clientWith({ isCluster: true, sendCommand, options: { ...TIMED_QUEUE, ...overrides } });
       const wouldWait = watchClients(new Set([client]), 3);
 
       expect([1_499, 1_500].map((ms) => now.returns(ms) && wouldWait())).to.eql([true, waits]);
     });
   }
+
+  it('goes on if the version of a Cluster client ignores commandTimeoutIncludesOfflineQueue', () => {
+    const now = stub(performance, 'now').returns(0);
+    const wouldWait = watchClients(
+      new Set([clientWith({ isCluster: true, sendCommand() {}, options: TIMED_QUEUE })]),
+      3,
+    );
+    now.returns(1_500);
+
+    expect(wouldWait()).to.equal(true);
+  });
 
   it('follows the majority', () => {
     expect(watchClients(setOf('ready', 'reconnecting', 'end'), 1)()).to.equal(true);
