@@ -5,15 +5,20 @@ import type { Master } from '../support/Master';
 import { until } from '../support/until';
 
 /** Changes the user's password, and closes the user's connections. */
-async function setPassword(master: Master, password: string): Promise<void> {
-  await master.command('ACL', 'SETUSER', 'app', 'reset', 'on', `>${password}`, '~*', '&*', '+@all');
-  await master.command('CLIENT', 'KILL', 'USER', 'app');
+async function setPassword(master: Master, password: string, username = 'app'): Promise<void> {
+  await master.command('ACL', 'SETUSER', username, 'reset', 'on', `>${password}`, '~*', '&*', '+@all');
+  await master.command('CLIENT', 'KILL', 'USER', username);
 }
 
 describe('While a lock is open, discovery', () => {
   const locks = useLocks();
   const masters = useMasters(4);
-  let discovered: { readonly masters: readonly Master[]; readonly password: string; readonly db: number };
+  let discovered: {
+    readonly masters: readonly Master[];
+    readonly username: string;
+    readonly password: string;
+    readonly db: number;
+  };
   let lock: RedisLock;
 
   /** Waits until every master that discovery returns is ready. */
@@ -25,12 +30,12 @@ describe('While a lock is open, discovery', () => {
 
   beforeEach(async () => {
     for (const master of masters) await setPassword(master, 'one');
-    discovered = { masters: masters.slice(0, 3), password: 'one', db: 0 };
+    discovered = { masters: masters.slice(0, 3), username: 'app', password: 'one', db: 0 };
     const resolveAll = async (): Promise<readonly ConfigParams[]> =>
       discovered.masters.map(({ host, port }) =>
         ConfigParams.fromTuples(
           ...['host', host, 'port', port, 'db', discovered.db],
-          ...['username', 'app', 'password', discovered.password],
+          ...['username', discovered.username, 'password', discovered.password],
         ),
       );
     const references = References.fromTuples(Descriptor.fromString('app:discovery:x:y:1.0'), { resolveAll });
@@ -48,6 +53,16 @@ describe('While a lock is open, discovery', () => {
 
     await untilFollowed();
     expect(lock.isReady()).to.equal(true);
+  });
+
+  it('can supply a new user for the same masters', async () => {
+    for (const master of masters) await setPassword(master, 'two', 'successor');
+    for (const master of masters) await master.command('ACL', 'DELUSER', 'app');
+    await until(() => !lock.isReady(), 'the old user is rejected');
+    discovered = { ...discovered, username: 'successor', password: 'two' };
+
+    await untilFollowed();
+    expect(await masters[0]?.command('CLIENT', 'LIST')).to.include('user=successor');
   });
 
   it("is also queried if a master's address now leads to another service's server", async () => {
