@@ -506,4 +506,12 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     spec: 'spec/recovery/unit/Admission.spec.ts',
     title: 'sends no heartbeat after a stall',
   },
+  {
+    bug: 'a merged key expires with the token that was copied last',
+    file: 'lib/storage/lua/mergeLocks.lua',
+    text: 'math.max(lastExpiryMs, expiries[token])',
+    replacement: 'expiries[token]',
+    spec: 'spec/recovery/tokens.slow.spec.ts',
+    title: 'expires on the recovered master when the later of the two tokens does',
+  },
 ];

@@ -98,4 +98,12 @@ export const CALL_MUTANTS: readonly Mutant[] = [
     spec: 'spec/leases/unit/Lease.spec.ts',
     title: 'is lost only if the masters no longer hold it',
   },
+  {
+    bug: 'a call ignores its signal while all rounds are in use',
+    file: 'lib/acquire/Attempts.ts',
+    text: 'acquireQueue.wait(deadlineMs, this.request.signal)',
+    replacement: 'acquireQueue.wait(deadlineMs, null)',
+    spec: 'spec/acquiring/unit/cancel-in-burst.spec.ts',
+    title: 'throws the reason of its signal before any round has ended',
+  },
 ];

@@ -58,4 +58,12 @@ export const CONNECTION_MUTANTS: readonly Mutant[] = [
     spec: 'spec/cluster/unit/ClusterSource.spec.ts',
     title: 'are taken for a new cluster only after a long silence',
   },
+  {
+    bug: 'a connection keeps its old user when discovery supplies a new one',
+    file: 'lib/master/connection/redisOptions.ts',
+    text: 'const credentials = { username: username',
+    replacement: 'const credentials = { username: options.username ?? username',
+    spec: 'spec/config/rediscovered.slow.spec.ts',
+    title: 'can supply a new user for the same masters',
+  },
 ];
