@@ -40,7 +40,7 @@ export class OutageReporter {
       const problem = `there has been no quorum for ${REPORT_AFTER_MS / 1_000} s`;
       this.report(`still waiting for the lock ${quoteKey(this.key)}, because ${problem}. ${this.#reason}`);
     };
-    return new Timer(onDue, REPORT_AFTER_MS, true);
+    return new Timer(onDue, REPORT_AFTER_MS, { isBackground: true });
   }
 
   #clearTimer(): void {

@@ -92,7 +92,7 @@ export class ExpiryTimer {
       this.poller.add(this);
     } else {
       this.stop();
-      this.#preciseTimer = new Timer(() => this.check(), Math.ceil(remainingMs), true);
+      this.#preciseTimer = new Timer(() => this.check(), Math.ceil(remainingMs), { isBackground: true });
     }
   }
 

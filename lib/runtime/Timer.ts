@@ -14,6 +14,11 @@ import { TimerOrigin } from './lostTimers';
 /** The longest delay that `setTimeout` supports. Node fires a timer with a longer delay after 1 ms. */
 export const MAX_TIMER_MS = 2_147_483_647;
 
+interface TimerOptions {
+  /** Whether the process may exit while the timer is pending. */
+  readonly isBackground?: boolean;
+}
+
 const startTimeout = (onDue: () => void, ms: number): NodeJS.Timeout => setTimeout(onDue, ms);
 
 /**
@@ -25,11 +30,8 @@ export class Timer extends TimerOrigin {
   readonly #clearTimeout = clearTimeout;
   readonly #handle: NodeJS.Timeout;
 
-  /**
-   * @param ms a delay above {@link MAX_TIMER_MS} is shortened to it. A very long lock is then renewed early, not in a loop
-   * @param isBackground whether the process may exit while the timer is pending
-   */
-  constructor(onDue: () => void, ms: number, isBackground = false) {
+  /** @param ms a delay above {@link MAX_TIMER_MS} is shortened to it. A very long lock is then renewed early, not in a loop */
+  constructor(onDue: () => void, ms: number, { isBackground = false }: TimerOptions = {}) {
     super();
     // Record which timer functions are in use, so that a LostTimerGuard notices if they are removed.
     timerGeneration();
@@ -77,7 +79,8 @@ export class SharedTimer {
     this.#dueMs = wasClockSetBack ? -Infinity : Math.min(this.#dueMs, dueMs);
     this.#startedMs = nowMs;
     this.#timer?.clear();
-    this.#timer = this.#dueMs === Infinity ? null : new Timer(this.#fire, Math.max(0, this.#dueMs - nowMs), true);
+    this.#timer =
+      this.#dueMs === Infinity ? null : new Timer(this.#fire, Math.max(0, this.#dueMs - nowMs), { isBackground: true });
   }
 
   /**
@@ -107,12 +110,11 @@ export class SharedTimer {
  * Starts a timer that lets pending I/O be processed before it fires. After a stall, Node runs overdue timers before it
  * reads the sockets, so a plain timer would report a timeout for a reply that has already arrived.
  *
- * @param isBackground whether the process may exit while the timer is pending
  * @returns a function that cancels the timer
  */
-export function stallSafeTimer(ms: number, onDue: () => void, isBackground = false): () => void {
+export function stallSafeTimer(ms: number, onDue: () => void, options?: TimerOptions): () => void {
   let cancelAfterIo: (() => void) | null = null;
-  const timer = new Timer(() => (cancelAfterIo = afterPendingIo(onDue)), ms, isBackground);
+  const timer = new Timer(() => (cancelAfterIo = afterPendingIo(onDue)), ms, options);
   return () => {
     timer.clear();
     cancelAfterIo?.();

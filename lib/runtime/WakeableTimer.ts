@@ -47,7 +47,7 @@ export class WakeableTimer {
    */
   start(ms: number, signal: AbortSignal | null, onWake: (reason: WakeReason) => void, isBackground = false): void {
     if (signal?.aborted === true) return onWake('cancelled');
-    this.#begin(ms === Infinity ? null : (onDue) => stallSafeTimer(ms, onDue, isBackground), signal, onWake);
+    this.#begin(ms === Infinity ? null : (onDue) => stallSafeTimer(ms, onDue, { isBackground }), signal, onWake);
   }
 
   /** Ends the current sleep, and returns whether there was one. A call between two sleeps is not remembered. */

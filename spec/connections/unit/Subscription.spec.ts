@@ -18,7 +18,7 @@ class FakeConnection {
 }
 
 const DENIED = new MasterError('m:1', 'no-permission', 'NOPERM');
-const LOST = new MasterError('m:1', 'unreachable', 'reset', true);
+const LOST = new MasterError('m:1', 'unreachable', 'reset', { mayHaveRun: true });
 const nextTick = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 describe('A subscription', () => {

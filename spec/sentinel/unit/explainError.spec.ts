@@ -9,7 +9,7 @@ describe('A denial by the master of a Sentinel group', () => {
     topology().hosts.set('seed', (command) => (command.includes('GET-MASTER-ADDR') ? ['promoted', String(PORT)] : []));
     const watcher = topology().watch({ kind: 'sentinel', masterName: 'm', sentinels: [{ host: 'seed', port: PORT }] });
     await watcher.locate();
-    const denial = new MasterError('m', 'no-permission', 'NOPERM denied', false, 'NOPERM');
+    const denial = new MasterError('m', 'no-permission', 'NOPERM denied', { replyCode: 'NOPERM' });
 
     expect(watcher.explainError(watcher.explainError(denial))).to.include({
       kind: 'no-permission',
