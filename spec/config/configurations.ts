@@ -77,7 +77,7 @@ const shared = async (options: Settings, create: (options: Settings) => object):
 
 const dropIn = (clients: readonly object[], settings?: Settings): Arguments => ({ clients, settings });
 
-/** These work on `6b067b14` and on the last release. */
+/** These work on `BEFORE_SHARED_STATE` and on the last release. */
 export const WORKS_ON_BOTH: readonly Row[] = [
   ['the basic options of ioredis', 'auth/2/', (s) => [{ ...s.auth, password, db: 2, family: 4 }]],
   [
@@ -451,7 +451,7 @@ export const WORKS_ON_BOTH: readonly Row[] = [
   ],
 ];
 
-/** These work on the last release, and `6b067b14` refuses them. */
+/** These work on the last release, and `BEFORE_SHARED_STATE` refuses them. */
 export const WORKS_ON_LAST: readonly Row[] = [
   ['unverified TLS in the second argument', 'tls/0/', (s) => [s.tlsUrl, { tls: { rejectUnauthorized: false } }]],
   [

@@ -13,7 +13,7 @@ import { GENEROUS_TIMEOUTS, LONG } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
 import { removeFolder } from '../support/removeFolder';
 import { SentinelServer } from '../support/SentinelServer';
-import { LAST_RELEASE, releasedVersion } from '../upgrades/releasedVersions';
+import { BEFORE_SHARED_STATE, LAST_RELEASE, releasedVersion } from '../upgrades/releasedVersions';
 import {
   type Arguments,
   CA_FILE,
@@ -35,7 +35,7 @@ interface Client {
   end?(flush: boolean): unknown;
 }
 
-const RELEASES = ['6b067b14', LAST_RELEASE] as const;
+const RELEASES = [BEFORE_SHARED_STATE, LAST_RELEASE] as const;
 const GROUPS: readonly (readonly [title: string, rows: readonly Row[], worksOn: readonly string[]])[] = [
   ['that works on both releases', WORKS_ON_BOTH, RELEASES],
   ['that works only on the last release', WORKS_ON_LAST, [LAST_RELEASE]],

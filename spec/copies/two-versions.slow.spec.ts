@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { ConfigException } from 'pip-services4-commons-node';
 import { campaign, oncePer, type RedisLock, singleFlight } from '../../lib';
 import { addressesOf, GENEROUS_TIMEOUTS, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
-import { LAST_RELEASE, releasedVersion } from '../upgrades/releasedVersions';
+import { BEFORE_SHARED_STATE, EARLY_FORMAT_2, LAST_RELEASE, releasedVersion } from '../upgrades/releasedVersions';
 
 const miss = { get: () => null, compute: () => 42 };
 
@@ -26,7 +26,7 @@ describe('A release that shares no state, in the same process,', () => {
   let released: RedisLock;
 
   beforeEach(() => {
-    released = new (releasedVersion('6b067b14').RedisLock)(addressesOf(masters), GENEROUS_TIMEOUTS);
+    released = new (releasedVersion(BEFORE_SHARED_STATE).RedisLock)(addressesOf(masters), GENEROUS_TIMEOUTS);
   });
   afterEach(() => released.close());
 
@@ -72,7 +72,7 @@ describe('A release that shares no state, in the same process,', () => {
 
 describe('A release without recipes in the same process', () => {
   it('is named as the reason why no recipe can use its lock', async () => {
-    const lock = new (releasedVersion('481c692').RedisLock)('memory://old');
+    const lock = new (releasedVersion(EARLY_FORMAT_2).RedisLock)('memory://old');
     const calls = [
       () => oncePer(lock.mutex('job'), LONG, () => {}),
       () => singleFlight(lock, { timeout: LONG })('price', miss),

@@ -9,7 +9,7 @@ import { LOCK_USES } from '../support/lockUses';
 import { RedisServer } from '../support/RedisServer';
 import { RestrictedServer, startOneNodeCluster } from '../support/RestrictedServer';
 import { until } from '../support/until';
-import { releasedVersion } from '../upgrades/releasedVersions';
+import { BEFORE_SHARED_STATE, releasedVersion } from '../upgrades/releasedVersions';
 
 interface Server {
   readonly host: string;
@@ -140,9 +140,9 @@ describe('A server that restricts scripts', function () {
     ['one slot', sameSlot],
     ['one shard', sharded],
   ] as const) {
-    it(`to ${title} lets this version and commit 6b067b14 exclude each other`, async () => {
+    it(`to ${title} lets this version and an older one exclude each other`, async () => {
       const config = configOf(await start(1, startOne), '{locks}');
-      const released = new (releasedVersion('6b067b14').RedisLock)();
+      const released = new (releasedVersion(BEFORE_SHARED_STATE).RedisLock)();
       try {
         released.configure(config);
         await released.open(null);

@@ -4,7 +4,7 @@ import { ACQUIRE_MUTEX } from '../../lib/protocol/lockKinds';
 import { tokenFactory } from '../../lib/protocol/token';
 import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
-import { COMMITS, releasedVersion } from '../upgrades/releasedVersions';
+import { EARLY_FORMAT_2, COMMITS, releasedVersion } from '../upgrades/releasedVersions';
 
 const TTL_MS = LONG;
 const SHARED = { shared: true, timeout: TTL_MS } as const;
@@ -142,8 +142,8 @@ describe('Many readers of a key', function () {
       }));
   }
 
-  it('share the key with readers of version 481c692, and keep out the writers of both versions', () =>
-    withRelease('481c692', async (released) => {
+  it('share the key with readers of early format 2, and keep out the writers of both versions', () =>
+    withRelease(EARLY_FORMAT_2, async (released) => {
       const [lock, writer] = [await open(), await open()];
       const leases = [...(await fill(lock))];
       const theirs = [];

@@ -4,7 +4,7 @@ import { EXHAUSTED_INFIX } from '../../lib/storage/constants';
 import { permitKey } from '../../lib/protocol/lockKinds';
 import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
-import { releasedVersion } from '../upgrades/releasedVersions';
+import { EARLY_FORMAT_2, releasedVersion } from '../upgrades/releasedVersions';
 
 const TTL_MS = LONG;
 const PERMITS = 60;
@@ -84,7 +84,7 @@ describe('A semaphore with many permits', function () {
   });
 
   it('shares its limit with holders that run an earlier release', async () => {
-    const ReleasedRedisLock = releasedVersion('481c692').RedisLock;
+    const ReleasedRedisLock = releasedVersion(EARLY_FORMAT_2).RedisLock;
     const released = new ReleasedRedisLock();
     released.configure({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
     await released.open(null);

@@ -3,7 +3,7 @@ import type { RedisLock } from '../../lib';
 import { GUARD_KEY } from '../../lib/storage/constants';
 import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
 import { PATIENT_MS, until } from '../support/until';
-import { COMMITS, releasedVersion, type Commit } from './releasedVersions';
+import { FORMAT_1, COMMITS, releasedVersion, type Commit } from './releasedVersions';
 
 for (const commit of COMMITS) describeVersion(commit);
 
@@ -95,7 +95,7 @@ function describeVersion(commit: Commit): void {
     });
 
     // Format 1 does not record the members, so a changed membership has to wait for a whole guard there.
-    if (commit !== '02a1cab') {
+    if (commit !== FORMAT_1) {
       it('keep a held lock while a dead master is replaced', async () => {
         const old = await openReleased();
         const lease = await old.acquireLease(null, 'key', LONG);
