@@ -1,5 +1,5 @@
 /** Renders the demo's timeline as a self-contained SVG image. */
-import { rect, svg, text } from '../svg';
+import { rect, svg, text } from './svg';
 import { columnsOf, legendOf, momentText, ticksOf, type State, type Timeline } from './timeline';
 
 const COLOURS: Readonly<Record<State, string>> = {

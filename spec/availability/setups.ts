@@ -4,7 +4,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { RedisLockOptions } from '../../lib';
-import { aclTextFor } from '../examples/aclFile';
+import { aclTextFor } from '../support/aclFile';
 import { serverBinary } from '../support/masterSource';
 import type { RedisServer } from '../support/RedisServer';
 import { removeFolder } from '../support/removeFolder';

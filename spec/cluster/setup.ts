@@ -5,7 +5,7 @@ import type { RedisLock } from '../../lib';
 import type { ClusterNode } from '../support/cluster/ClusterNode';
 import { RedisCluster, type ClusterOptions } from '../support/cluster/RedisCluster';
 import { limitToBeat, LONG, until } from '../support/until';
-import { isReady, statesOf } from '../recovery/setup';
+import { isReady, statesOf } from '../support/admission';
 
 /** The voting slots. If three primaries split the slots evenly, each serves one of these. */
 export const SLOTS = [5_399, 10_845, 16_305] as const;

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
-import { isReady } from '../recovery/setup';
+import { isReady } from '../support/admission';
 import { addressesOf, useLocks, useMasters, useProxies } from '../support/locks';
 import { until } from '../support/until';
-import { useCommand } from './command';
+import { useCommand } from '../support/command';
 
 /** One round trip fits into `node_timeout`, but the several that a new connection needs do not. */
 const ROUND_TRIP_MS = 1_200;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { addressesOf, LONG, useLocks, useMasters } from '../support/locks';
 import { removeFolder } from '../support/removeFolder';
-import { type Ended, useCommand } from './command';
+import { type Ended, useCommand } from '../support/command';
 
 describe('redlock inspect with a key prefix in its configuration', () => {
   const masters = useMasters(1);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { LockStatus } from '../../lib';
 import { addressesOf, collectWarnings, useLocks, useMasters } from '../support/locks';
-import { urisOf, useCommand, type Ended } from './command';
+import { urisOf, useCommand, type Ended } from '../support/command';
 
 describe('The subcommands for operators, on two empty masters', function () {
   // Every command starts a Node process, which is slow on a busy machine.

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { PATIENT_MS, until } from '../support/until';
 import { useMasters } from '../support/locks';
-import { REDLOCK, urisOf, useCommand } from './command';
+import { REDLOCK, urisOf, useCommand } from '../support/command';
 import { useWork } from './work';
 import { untilWatched } from './watched';
 

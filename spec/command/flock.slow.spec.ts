@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { PATIENT_MS, until } from '../support/until';
 import { addressesOf, useLocks, useMasters } from '../support/locks';
-import { REDLOCK, urisOf, useCommand } from './command';
+import { REDLOCK, urisOf, useCommand } from '../support/command';
 import { useWork } from './work';
 
 const isInstalled = (program: string): boolean => spawnSync('which', [program]).status === 0;

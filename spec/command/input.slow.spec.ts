@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { PATIENT_MS, until } from '../support/until';
 import { addressesOf, LONG, useLocks, useMasters } from '../support/locks';
-import { REDLOCK, urisOf, useCommand, type Ended } from './command';
+import { REDLOCK, urisOf, useCommand, type Ended } from '../support/command';
 import { useWork } from './work';
 
 describe('The redlock command, given awkward input,', function () {

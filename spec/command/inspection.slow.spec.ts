@@ -7,7 +7,7 @@ import type { LockInfo, LockStatus } from '../../lib';
 import { removeFolder } from '../support/removeFolder';
 import { PATIENT_MS, until } from '../support/until';
 import { addressesOf, existsOnAll, useLocks, useMasters, valuesOn } from '../support/locks';
-import { REDLOCK, urisOf, useCommand, type Ended } from './command';
+import { REDLOCK, urisOf, useCommand, type Ended } from '../support/command';
 
 const LONG = 600_000;
 const HELD =

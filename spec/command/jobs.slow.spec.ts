@@ -5,7 +5,7 @@ import { expect } from 'chai';
 import { oncePer } from '../../lib';
 import { PATIENT_MS, until } from '../support/until';
 import { addressesOf, useLocks, useMasters } from '../support/locks';
-import { REDLOCK, urisOf, useCommand } from './command';
+import { REDLOCK, urisOf, useCommand } from '../support/command';
 import { useWork } from './work';
 
 const RUN_MARKER = 'job redlock:once';

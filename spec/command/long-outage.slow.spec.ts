@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { RedisServer } from '../support/RedisServer';
 import { PATIENT_MS, until } from '../support/until';
-import { useCommand } from './command';
+import { useCommand } from '../support/command';
 
 /** The command line of the CronJob example, which waits for up to 12 hours. */
 const JOB = ['run', 'report', '--skip', '--once-per', '12h', '--retry', '--', 'echo', 'ran'];

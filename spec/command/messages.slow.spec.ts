@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import type { LockInfo } from '../../lib';
 import { addressesOf, LONG, useLocks, useMasters } from '../support/locks';
-import { REDLOCK, urisOf, useCommand, type Ended } from './command';
+import { REDLOCK, urisOf, useCommand, type Ended } from '../support/command';
 import { useWork } from './work';
 
 describe('The output of the redlock command', function () {

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { LockInfo } from '../../lib';
 import { PATIENT_MS, until } from '../support/until';
 import { useLocks, useMasters } from '../support/locks';
-import { urisOf, useCommand, type Ended } from './command';
+import { urisOf, useCommand, type Ended } from '../support/command';
 
 const LONG = 600_000;
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { freePort } from '../support/freePort';
 import { RedisServer } from '../support/RedisServer';
-import { useCommand } from './command';
+import { useCommand } from '../support/command';
 
 describe('The redlock command without a terminal', function () {
   this.timeout(300_000);

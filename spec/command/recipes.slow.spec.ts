@@ -4,8 +4,8 @@ import { expect } from 'chai';
 import { parse } from 'yaml';
 import { PATIENT_MS, until } from '../support/until';
 import { addressesOf, useLocks, useMasters } from '../support/locks';
-import { blocksOf, pageAt, PAGES } from '../manual/pages';
-import { REDLOCK, urisOf, useCommand, type Ended } from './command';
+import { blocksOf, pageAt, PAGES } from '../support/pages';
+import { REDLOCK, urisOf, useCommand, type Ended } from '../support/command';
 import { useWork } from './work';
 
 /** Returns the first code block in docs/command.md that has this language or contains this text. */

@@ -8,7 +8,7 @@ import { expect } from 'chai';
 import { removeFolder } from '../support/removeFolder';
 import { PATIENT_MS, until } from '../support/until';
 import { addressesOf, useLocks, useMasters } from '../support/locks';
-import { REDLOCK, urisOf, useCommand, type Ended } from './command';
+import { REDLOCK, urisOf, useCommand, type Ended } from '../support/command';
 
 function isRunning(pid: number): boolean {
   try {

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import type { LockStatus } from '../../lib';
-import { openSettled, serverAt, useServerProxies, useServers } from '../recovery/setup';
+import { openSettled, serverAt, useServerProxies, useServers } from '../support/admission';
 import { admissionOf } from '../support/guardRecords';
 import { addressesOf, collectWarnings, GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
 import { removeFolder } from '../support/removeFolder';
 import { PATIENT_MS, until } from '../support/until';
-import { useCommand } from './command';
+import { useCommand } from '../support/command';
 
 /** The key patterns of examples/redis/users.acl. */
 const APP_USER = ['--user', 'app', 'on', '>secret', '~app:*', '~redlock:guard', '~redlock:waiting:*', '&*', '+@all'];

@@ -5,7 +5,7 @@ import { expect } from 'chai';
 import { useMasters } from '../support/locks';
 import { removeFolder } from '../support/removeFolder';
 import { PATIENT_MS, until } from '../support/until';
-import { urisOf, useCommand, type Ended } from './command';
+import { urisOf, useCommand, type Ended } from '../support/command';
 
 const shell = (script: string): readonly string[] => ['--', 'sh', '-c', script];
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { LockStatus } from '../../lib';
 import { addressesOf, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
-import { urisOf, useCommand } from './command';
+import { urisOf, useCommand } from '../support/command';
 
 describe('redlock status on masters that reject writes', () => {
   const locks = useLocks();

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { PATIENT_MS, until } from '../support/until';
 import { useMasters } from '../support/locks';
-import { REDLOCK, urisOf, useCommand } from './command';
+import { REDLOCK, urisOf, useCommand } from '../support/command';
 import { untilWatched } from './watched';
 import { useWork } from './work';
 

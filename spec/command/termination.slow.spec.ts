@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { PATIENT_MS, until } from '../support/until';
 import { addressesOf, useLocks, useMasters } from '../support/locks';
-import { REDLOCK, urisOf, useCommand } from './command';
+import { REDLOCK, urisOf, useCommand } from '../support/command';
 import { useWork } from './work';
 
 /** Starts four workers: in a new session, in a new process group, under another lock, and in the script's own group. */

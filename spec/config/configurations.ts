@@ -6,7 +6,7 @@ import { parse } from 'yaml';
 import { ConfigParams } from '../../lib';
 
 export const PASSWORD = 's3cret';
-export const CA_FILE = join(__dirname, '../tls/certificates/authority.crt');
+export const CA_FILE = join(__dirname, '../support/certificates/authority.crt');
 
 /** The servers that the configurations name. `auth` and `tls` need the password, and the Sentinel monitors `auth`. */
 export interface Servers {

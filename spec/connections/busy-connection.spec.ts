@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import sinon from 'sinon';
 import { useLocks } from '../support/locks';
-import { attempt, openSettled, serverAt, useServers } from '../recovery/setup';
+import { attempt, openSettled, serverAt, useServers } from '../support/admission';
 
 describe('A connection that is never idle', function () {
   this.timeout(300_000);

@@ -15,7 +15,7 @@ import { SentinelServer } from '../support/SentinelServer';
 const SLICE_MS = 150;
 const OPTIONS = { node_timeout: 100, connect_timeout: 30_000, restart_guard: 0 };
 
-const pathOf = (file: string): string => join(__dirname, '../tls/certificates', file);
+const pathOf = (file: string): string => join(__dirname, '../support/certificates', file);
 const TLS_SETTINGS = [
   `tls-cert-file ${pathOf('server.crt')}`,
   `tls-key-file ${pathOf('server.key')}`,

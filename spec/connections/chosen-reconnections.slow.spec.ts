@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
-import { useServers } from '../recovery/setup';
+import { useServers } from '../support/admission';
 import { addressesOf, LONG, useLocks } from '../support/locks';
 import type { Master } from '../support/Master';
 import { until } from '../support/until';

@@ -3,7 +3,7 @@ import type { RedisLock } from '../../lib';
 import { addressesOf, collectWarnings, GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
 import { StickyProxy } from '../support/StickyProxy';
 import { until } from '../support/until';
-import { attempt, serverAt, useServers } from '../recovery/setup';
+import { attempt, serverAt, useServers } from '../support/admission';
 
 const PUSH = '>3\r\n$7\r\nmessage\r\n';
 

@@ -6,7 +6,7 @@ import { expect } from 'chai';
 import { type Credentials, type MasterEndpoint, Secret } from '../../lib/config/MasterEndpoint';
 import type { MasterError } from '../../lib/master/errors';
 import { TopologyWatcher } from '../../lib/master/topology/TopologyWatcher';
-import { serverAt, useServers } from '../recovery/setup';
+import { serverAt, useServers } from '../support/admission';
 import { endpointAt } from '../support/endpointAt';
 import { LONG, until } from '../support/until';
 

@@ -8,7 +8,7 @@ import { RedisLock } from '../../lib';
 import { settingsOf } from '../support/Master';
 import { RedisServer } from '../support/RedisServer';
 import { PATIENT_MS, until } from '../support/until';
-import { ACL_FILE, allMastersReady, lockAsApp } from './aclFile';
+import { ACL_FILE, allMastersReady, lockAsApp } from '../support/aclFile';
 import { findProgram, ROOT } from './programs';
 
 interface StatefulSet {

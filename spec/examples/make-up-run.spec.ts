@@ -2,7 +2,7 @@ import type { ChildProcessWithoutNullStreams as Host } from 'node:child_process'
 import { once } from 'node:events';
 import { expect } from 'chai';
 import { replaced } from '../manual/fragments';
-import { pageAt } from '../manual/pages';
+import { pageAt } from '../support/pages';
 import { Programs } from '../manual/programs';
 import { useMasters } from '../support/locks';
 import { PATIENT_MS, until } from '../support/until';

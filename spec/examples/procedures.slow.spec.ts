@@ -9,12 +9,12 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { oncePer, type RedisLock } from '../../lib';
-import { useCommand } from '../command/command';
+import { useCommand } from '../support/command';
 import { GENEROUS_TIMEOUTS, useLocks } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
 import { removeFolder } from '../support/removeFolder';
 import { PATIENT_MS, until } from '../support/until';
-import { ACL_FILE } from './aclFile';
+import { ACL_FILE } from '../support/aclFile';
 import { ROOT } from './programs';
 
 const GUARD_MS = 12_000;

@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
 import { oncePer, type RedisLock } from '../../lib';
 import type { ConfigSource } from '../../lib/contract/ConfigParams';
-import { urisOf, useCommand } from '../command/command';
+import { urisOf, useCommand } from '../support/command';
 import {
   addressesOf,
   collectWarnings,

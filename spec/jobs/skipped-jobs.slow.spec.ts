@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { ConnectionException, InvalidStateException } from 'pip-services4-commons-node';
 import { campaign, oncePer, type RedisLock, singleFlight } from '../../lib';
-import { urisOf, useCommand } from '../command/command';
+import { urisOf, useCommand } from '../support/command';
 import {
   addressesOf,
   collectWarnings,

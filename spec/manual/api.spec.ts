@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import ts from 'typescript';
 import * as library from '../../lib';
-import { codeIn, PAGES, ROOT, tableOf } from './pages';
+import { codeIn, PAGES, ROOT, tableOf } from '../support/pages';
 
 const PAGE = PAGES.find(({ file }) => file === 'docs/api.md')?.text ?? '';
 

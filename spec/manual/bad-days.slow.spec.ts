@@ -7,7 +7,7 @@ import { transformSync } from 'esbuild';
 import { GENEROUS_TIMEOUTS, useMasters } from '../support/locks';
 import { PATIENT_MS } from '../support/until';
 import { blockWith, completed, partBefore, replaced } from './fragments';
-import { pageAt } from './pages';
+import { pageAt } from '../support/pages';
 import { Programs } from './programs';
 
 const FAILURE = 'the database is gone';

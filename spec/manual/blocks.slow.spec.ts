@@ -11,7 +11,7 @@ import { SentinelServer } from '../support/SentinelServer';
 import { startMasters } from '../support/masters';
 import { blockWith, completed } from './fragments';
 import { Programs } from './programs';
-import { blocksOf, EXAMPLES, USER_PAGES, type Block } from './pages';
+import { blocksOf, EXAMPLES, USER_PAGES, type Block } from '../support/pages';
 
 /** The blocks that this file does not run, keyed by their first line, with the reason or the spec that covers them. */
 const NOT_RUN: ReadonlyMap<string, string> = new Map([

@@ -5,7 +5,7 @@ import { CONNECTION_KEYS } from '../../lib/config/ConnectionConfig';
 import { OPTION_KEYS } from '../../lib/config/LockOptions';
 import { CREDENTIAL_KEYS } from '../../lib/config/credentials';
 import { Programs } from './programs';
-import { ROOT, type Block } from './pages';
+import { ROOT, type Block } from '../support/pages';
 
 const NAME = 'pip-services4-redlock-node';
 const HEAD = `import * as library from '${NAME}';\nconst lock = new library.RedisLock();\n`;

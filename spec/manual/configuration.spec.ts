@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { parseConfig } from '../../lib/config/LockConfig';
 import { type LockOptions, OPTION_KEYS } from '../../lib/config/LockOptions';
-import { codeIn, PAGES, tableOf, type Row } from './pages';
+import { codeIn, PAGES, tableOf, type Row } from '../support/pages';
 
 const OPTIONS = tableOf(PAGES, 'Option', 'Default', 'Range', 'Meaning');
 

@@ -4,7 +4,7 @@ import { DefaultRedlockFactory, Descriptor, References } from '../../lib';
 import { addressesOf, LONG, setForeignLock, useLocks } from '../support/locks';
 import type { Master } from '../support/Master';
 import { startMasters } from '../support/masters';
-import { codeIn, PAGES, tableOf } from './pages';
+import { codeIn, PAGES, tableOf } from '../support/pages';
 
 describe('The table of error codes', () => {
   const locks = useLocks();

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { useSlowRecoveries } from '../support/slowRecoveries';
 import { credentialFailures } from './credentials';
 import { outages } from './outages';
-import { pageAt, tableOf } from './pages';
+import { pageAt, tableOf } from '../support/pages';
 import { restarts } from './restarts';
 import { useFailureSetup } from './failureSetup';
 

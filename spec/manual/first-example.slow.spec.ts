@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { GENEROUS_TIMEOUTS } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
-import { blocksOf, README } from './pages';
+import { blocksOf, README } from '../support/pages';
 import { Programs } from './programs';
 
 describe("The README's first example", function () {

@@ -1,7 +1,7 @@
 /** Turns the fragments of the manual into programs, so that the pages need not repeat the same imports and setup. */
 import { expect } from 'chai';
 import * as library from '../../lib';
-import { blocksOf, pageAt, type Block } from './pages';
+import { blocksOf, pageAt, type Block } from '../support/pages';
 
 const PACKAGE = 'pip-services4-redlock-node';
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { check, resolveConfig } from 'prettier';
-import { blocksOf, pageAt, PAGES, README } from './pages';
+import { blocksOf, pageAt, PAGES, README } from '../support/pages';
 
 const PARSERS: Readonly<Record<string, string>> = { ts: 'typescript', js: 'babel', yaml: 'yaml' };
 

@@ -1,7 +1,17 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join, posix, sep } from 'node:path';
 import { expect } from 'chai';
-import { BENCHMARK, CHANGELOG, CONTRIBUTING, pageAt, PAGES, proseOf, ROOT, USER_PAGES, type Page } from './pages';
+import {
+  BENCHMARK,
+  CHANGELOG,
+  CONTRIBUTING,
+  pageAt,
+  PAGES,
+  proseOf,
+  ROOT,
+  USER_PAGES,
+  type Page,
+} from '../support/pages';
 
 const REPOSITORY = 'https://github.com/pip-services4/pip-services4-redlock-node';
 

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
-import { urisOf, useCommand } from '../command/command';
-import { blocksOf, libWithout, pageAt, ROOT } from './pages';
+import { urisOf, useCommand } from '../support/command';
+import { blocksOf, libWithout, pageAt, ROOT } from '../support/pages';
 
 const PAGE = pageAt('docs/on-call.md');
 

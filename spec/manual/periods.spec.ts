@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { oncePer, RedisLock, resetMemoryLocks } from '../../lib';
-import { pageAt, tableOf } from './pages';
+import { pageAt, tableOf } from '../support/pages';
 
 const INTERVAL_MS = 60_000;
 const SHARES: Readonly<Record<string, number>> = { 'Half the interval': 0.5, 'The whole interval': 1 };

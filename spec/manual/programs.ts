@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { buildSync } from 'esbuild';
 import ts from 'typescript';
 import { runsUntilSignal } from './fragments';
-import { ROOT, type Block } from './pages';
+import { ROOT, type Block } from '../support/pages';
 
 const PACKAGE = 'pip-services4-redlock-node';
 const LIMIT_MS = 30_000;

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { permissionChecks } from '../../lib/protocol/permissions';
-import { blocksOf, codeIn, pageAt, PAGES, tableOf } from './pages';
+import { blocksOf, codeIn, pageAt, PAGES, tableOf } from '../support/pages';
 
 const QUOTATIONS = PAGES.flatMap(blocksOf).filter(({ quotedFrom }) => quotedFrom !== undefined);
 

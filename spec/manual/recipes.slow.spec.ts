@@ -8,7 +8,7 @@ import { expect } from 'chai';
 import { buildSync } from 'esbuild';
 import { setForeignLock } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
-import { pageAt, ROOT } from './pages';
+import { pageAt, ROOT } from '../support/pages';
 
 /**
  * Stands in for the platform. For each message, it calls a function of the bundle and replies with the result. With

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { GENEROUS_TIMEOUTS, useMasters } from '../support/locks';
-import { blocksOf, pageAt, type Block } from './pages';
+import { blocksOf, pageAt, type Block } from '../support/pages';
 import { Programs } from './programs';
 
 /** Stands in for the AWS SDK. Its signature names everything that the real one would cover. */

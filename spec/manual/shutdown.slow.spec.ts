@@ -9,7 +9,7 @@ import { freePort } from '../support/freePort';
 import { GENEROUS_TIMEOUTS, useMasters } from '../support/locks';
 import { limitToBeat, PATIENT_MS, until } from '../support/until';
 import { blockWith, partBefore, replaced } from './fragments';
-import { pageAt } from './pages';
+import { pageAt } from '../support/pages';
 import { Programs } from './programs';
 
 /** Fastify's default. A service that waits for its keep-alive connections exits only after this time. */

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
 import { ErrorCode } from '../../lib';
-import { blocksOf, codeIn, CONTRIBUTING, PAGES, proseOf, ROOT, tableOf } from './pages';
+import { blocksOf, codeIn, CONTRIBUTING, PAGES, proseOf, ROOT, tableOf } from '../support/pages';
 
 const ERRORS = tableOf(PAGES, 'Code', 'Class', 'Cause', 'Remedy');
 const COMMANDS = tableOf([CONTRIBUTING], 'command', 'what it does');

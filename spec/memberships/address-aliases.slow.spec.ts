@@ -12,7 +12,7 @@ import {
   statesOf,
   useServerProxies,
   useServers,
-} from '../recovery/setup';
+} from '../support/admission';
 
 describe('A process that uses different addresses for the same masters cannot acquire a held lock', function () {
   this.timeout(300_000);

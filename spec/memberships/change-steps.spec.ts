@@ -4,7 +4,7 @@ import { heartbeatIntervalMs } from '../../lib/admission/membership';
 import { LONG, useLocks } from '../support/locks';
 import type { RedisServer } from '../support/RedisServer';
 import { until } from '../support/until';
-import { openSettled, pickFrom, serverAt, statesOf, useServers } from '../recovery/setup';
+import { openSettled, pickFrom, serverAt, statesOf, useServers } from '../support/admission';
 
 const GUARD_MS = 2_500;
 /** A process that stalls on a busy machine would lose a lock whose TTL is as short as the guard. */

@@ -19,7 +19,7 @@ import {
   statesOf,
   useServerProxies,
   useServers,
-} from '../recovery/setup';
+} from '../support/admission';
 
 describe('A lock that is retained with keepFor', function () {
   this.timeout(300_000);

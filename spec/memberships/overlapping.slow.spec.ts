@@ -35,7 +35,7 @@ import {
   statesOf,
   useServerProxies,
   useServers,
-} from '../recovery/setup';
+} from '../support/admission';
 
 describe('While two overlapping memberships are active', function () {
   this.timeout(300_000);

@@ -3,7 +3,7 @@ import { useLocks } from '../support/locks';
 import type { RedisServer } from '../support/RedisServer';
 import { useSlowRecoveries } from '../support/slowRecoveries';
 import { until } from '../support/until';
-import { attempt, openSettled, serverAt, statesOf, useServers } from '../recovery/setup';
+import { attempt, openSettled, serverAt, statesOf, useServers } from '../support/admission';
 
 /** Longer than the delay before locks are copied to a recovering master. */
 const GUARD_MS = 3_000;

@@ -4,7 +4,7 @@ import { RUN_MARKER_SUFFIX } from '../../lib/storage/constants';
 import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
 import type { RedisServer } from '../support/RedisServer';
 import { until } from '../support/until';
-import { attempt, isReady, letTimePass, pickFrom, serverAt, useServers } from '../recovery/setup';
+import { attempt, isReady, letTimePass, pickFrom, serverAt, useServers } from '../support/admission';
 
 /** Longer than the default guard. */
 const DAY_MS = 86_400_000;

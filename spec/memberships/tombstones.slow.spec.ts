@@ -12,7 +12,7 @@ import { existsOnAll, existsOnNone, LONG, useLocks } from '../support/locks';
 import { keysOn } from '../support/waiting';
 import { guardStateOf, incarnationOf, membershipIdsOf } from '../support/guardRecords';
 import { until } from '../support/until';
-import { openSettled, serverAt, useServers } from '../recovery/setup';
+import { openSettled, serverAt, useServers } from '../support/admission';
 
 describe('A master that votes for one membership while it receives copied locks for another', () => {
   const locks = useLocks();

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { RedisLock } from '../../lib';
 import { GUARD_KEY } from '../../lib/storage/constants';
-import { checkAclFile } from '../examples/aclFile';
+import { checkAclFile } from '../support/aclFile';
 import { LOCK_USES } from '../support/lockUses';
 import { MasterConnection } from '../support/MasterConnection';
 import { RedisServer } from '../support/RedisServer';

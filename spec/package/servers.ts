@@ -8,7 +8,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { aclTextFor } from '../examples/aclFile';
+import { aclTextFor } from '../support/aclFile';
 import { serverBinary } from '../support/masterSource';
 import { onProcessExit } from '../support/onProcessExit';
 import { RedisServer } from '../support/RedisServer';

@@ -4,7 +4,7 @@
  * The argument is the folder in which the framework and the library are installed.
  */
 import assert from 'node:assert/strict';
-import { blocksOf, pageAt } from '../manual/pages';
+import { blocksOf, pageAt } from '../support/pages';
 import { RedisServer } from '../support/RedisServer';
 import { until } from '../support/until';
 import { ContainerProcess, JOBS } from './ContainerProcess';

@@ -4,7 +4,7 @@ import { ConnectionException } from 'pip-services4-commons-node';
 import { createSandbox } from 'sinon';
 import type { RedisLock } from '../../lib';
 import { SentinelSource } from '../../lib/master/topology/SentinelSource';
-import { serverAt, useServers } from '../recovery/setup';
+import { serverAt, useServers } from '../support/admission';
 import { freePort } from '../support/freePort';
 import { addressesOf, collectWarnings, LONG, thrownBy, useLocks } from '../support/locks';
 import { SentinelServer } from '../support/SentinelServer';

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../lib';
 import { LIFECYCLE } from '../../lib/api/internalMembers';
-import { serverAt, useServers } from '../recovery/setup';
+import { serverAt, useServers } from '../support/admission';
 import { addressesOf, LONG, thrownBy, useLocks } from '../support/locks';
 import { until } from '../support/until';
 

@@ -10,7 +10,7 @@ import { WRITE_FENCING_TOKEN } from '../../lib/protocol/fencing';
 import { ACQUIRE_MUTEX } from '../../lib/protocol/lockKinds';
 import { RELEASE } from '../../lib/protocol/release';
 import { VERIFY } from '../../lib/protocol/verify';
-import { openSettled, useServers } from '../recovery/setup';
+import { openSettled, useServers } from '../support/admission';
 import { blockEventLoop } from '../support/block';
 import { existsOnAll, existsOnNone, LONG, thrownBy, useLocks } from '../support/locks';
 import { until } from '../support/until';

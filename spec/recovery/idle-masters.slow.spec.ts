@@ -21,7 +21,7 @@ import {
   statesOf,
   useServerProxies,
   useServers,
-} from './setup';
+} from '../support/admission';
 
 const HOUR_MS = 3_600_000;
 const MARKER = 'app:daily redlock:once';

@@ -2,12 +2,21 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { useCommand } from '../command/command';
+import { useCommand } from '../support/command';
 import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
 import { removeFolder } from '../support/removeFolder';
 import { slowDownRecoveries } from '../support/slowRecoveries';
 import { until } from '../support/until';
-import { attempt, letTimePass, openSettled, pickFrom, serverAt, statesOf, useServerProxies, useServers } from './setup';
+import {
+  attempt,
+  letTimePass,
+  openSettled,
+  pickFrom,
+  serverAt,
+  statesOf,
+  useServerProxies,
+  useServers,
+} from '../support/admission';
 
 /** With this latency, the scan of so many keys takes about a second, and so outlasts `open`. */
 const CACHE_KEYS = 10_000;

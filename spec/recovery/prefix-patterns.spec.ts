@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
 import { admissionOf } from '../support/guardRecords';
 import { until } from '../support/until';
-import { isReady, serverAt, useServers } from './setup';
+import { isReady, serverAt, useServers } from '../support/admission';
 
 describe('A copy for an ACL user that may read only its own key prefix', () => {
   const locks = useLocks();

@@ -4,7 +4,7 @@ import { GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
 import { replicate } from '../support/replicate';
 import { StickyProxy } from '../support/StickyProxy';
 import { until } from '../support/until';
-import { acquireWithout, attempt, isReady, openSettled, pickFrom, serverAt, useServers } from './setup';
+import { acquireWithout, attempt, isReady, openSettled, pickFrom, serverAt, useServers } from '../support/admission';
 
 describe('A server that has replaced a master', function () {
   this.timeout(300_000);

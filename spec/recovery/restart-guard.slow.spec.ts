@@ -7,7 +7,7 @@ import { LONG, useLocks } from '../support/locks';
 import { ageHeartbeats, membershipIdsOf, guardStateOf, rewriteGuardState } from '../support/guardRecords';
 import { useSlowRecoveries } from '../support/slowRecoveries';
 import { until } from '../support/until';
-import { acquireWithout, attempt, openSettled, serverAt, statesOf, useServers } from './setup';
+import { acquireWithout, attempt, openSettled, serverAt, statesOf, useServers } from '../support/admission';
 
 const SHORT_MS = 5_000;
 

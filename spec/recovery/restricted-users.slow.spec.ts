@@ -3,7 +3,7 @@ import type { RedisLock } from '../../lib';
 import { admissionOf } from '../support/guardRecords';
 import { addressesOf, collectWarnings, existsOnAll, LONG, useLocks } from '../support/locks';
 import { until } from '../support/until';
-import { isReady, serverAt, statesOf, useServers } from './setup';
+import { isReady, serverAt, statesOf, useServers } from '../support/admission';
 
 const APP_USER = ['--user', 'app', 'on', '>secret', '~app:*', '~redlock:guard', '~redlock:waiting:*', '&*', '+@all'];
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { addressesOf, useLocks } from '../support/locks';
 import type { RedisServer } from '../support/RedisServer';
-import { age, attempt, retainWithout, openSettled, useServers } from './setup';
+import { age, attempt, retainWithout, openSettled, useServers } from '../support/admission';
 
 describe('Short-lived jobs', function () {
   this.timeout(300_000);

@@ -3,7 +3,7 @@ import type { RedisLock } from '../../lib';
 import { existsOnAll, existsOnNone, LONG, useLocks } from '../support/locks';
 import { blockEventLoop } from '../support/block';
 import { until } from '../support/until';
-import { attempt, isReady, openSettled, useServerProxies, useServers } from './setup';
+import { attempt, isReady, openSettled, useServerProxies, useServers } from '../support/admission';
 
 const GUARD_MS = 2_000;
 

@@ -5,7 +5,7 @@ import type { RedisServer } from '../support/RedisServer';
 import { replicate } from '../support/replicate';
 import { useSlowRecoveries } from '../support/slowRecoveries';
 import { until } from '../support/until';
-import { acquireWithout, attempt, openSettled, serverAt, statesOf, useServers } from './setup';
+import { acquireWithout, attempt, openSettled, serverAt, statesOf, useServers } from '../support/admission';
 
 /**
  * The master keeps its connections and gets its old guard record back, so only its replication ID reveals the data

@@ -5,7 +5,7 @@ import { ROUND_LIMIT_MS } from '../../lib/storage/constants';
 import { LONG, useLocks } from '../support/locks';
 import { incarnationOf, guardStateOf, rewriteGuardState } from '../support/guardRecords';
 import { until } from '../support/until';
-import { attempt, cut, openSettled, statesOf, useServerProxies, useServers } from './setup';
+import { attempt, cut, openSettled, statesOf, useServerProxies, useServers } from '../support/admission';
 
 const SERVICE = { restart_guard: 5 * LONG, retries: 0 };
 const SHORT_GUARD = { restart_guard: 1_000 };

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import type { SentinelGroup } from '../../lib/config/MasterEndpoint';
 import { TopologyWatcher } from '../../lib/master/topology/TopologyWatcher';
-import { type Ended, useCommand } from '../command/command';
+import { type Ended, useCommand } from '../support/command';
 import { endpointAt } from '../support/endpointAt';
 import { GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';

@@ -3,7 +3,7 @@ import { Descriptor, References, type RedisLock } from '../../lib';
 import type { Master } from '../support/Master';
 import { startMasters } from '../support/masters';
 import { until } from '../support/until';
-import { codeIn, PAGES, tableOf } from '../manual/pages';
+import { codeIn, PAGES, tableOf } from '../support/pages';
 import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks, valuesOn } from '../support/locks';
 import { Recorder } from './Recorder';
 

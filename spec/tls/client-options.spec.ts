@@ -10,7 +10,7 @@ import { collectWarnings, thrownBy, useLocks } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
 import { until } from '../support/until';
 
-const pathOf = (file: string): string => join(__dirname, 'certificates', file);
+const pathOf = (file: string): string => join(__dirname, '../support/certificates', file);
 const read = (file: string): Buffer => readFileSync(pathOf(file));
 const [ca, cert, key] = [read('authority.crt'), read('client.crt'), read('client.key')];
 

@@ -21,7 +21,7 @@ const SHORT_TIMEOUTS = { connect_timeout: 4000, node_timeout: 500 };
 /** With long timeouts, a test passes only if the instance detects a permanent error without waiting. */
 const LONG_TIMEOUTS = { connect_timeout: LONG, node_timeout: LONG };
 
-const pathOf = (file: string): string => join(__dirname, 'certificates', file);
+const pathOf = (file: string): string => join(__dirname, '../support/certificates', file);
 const pemOf = (file: string): string => readFileSync(pathOf(file), 'utf8');
 
 /** A master with a TLS port and a certificate. */

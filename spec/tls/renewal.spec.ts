@@ -8,7 +8,7 @@ import { collectWarnings, GENEROUS_TIMEOUTS, LONG, useLocks } from '../support/l
 import { RedisServer } from '../support/RedisServer';
 import { removeFolder } from '../support/removeFolder';
 
-const pathOf = (file: string): string => join(__dirname, 'certificates', file);
+const pathOf = (file: string): string => join(__dirname, '../support/certificates', file);
 
 describe('A client certificate that is replaced on disk', () => {
   const locks = useLocks();

@@ -4,7 +4,7 @@ import { ConnectionException } from 'pip-services4-commons-node';
 import { addressesOf, LONG, thrownBy, useLocks } from '../support/locks';
 import { useSlowRecoveries } from '../support/slowRecoveries';
 import { until } from '../support/until';
-import { openSettled, serverAt, statesOf, useServers } from '../recovery/setup';
+import { openSettled, serverAt, statesOf, useServers } from '../support/admission';
 
 describe('A guard record written by a newer version of this library', function () {
   this.timeout(300_000);

@@ -6,7 +6,7 @@ import RedisMock from 'ioredis-mock';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
 import { resolveMasters } from '../../../lib/config/resolveMasters';
-import { configErrorOf } from '../../config/unit/configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 /** Loads a package without its types, because the declarations of different versions conflict. */
 const load = (name: string): Record<string, (...args: unknown[]) => object> =>

@@ -2,13 +2,7 @@ import { expect } from 'chai';
 import type { VotingSlot } from '../../../lib/config/MasterEndpoint';
 import { MasterError } from '../../../lib/master/errors';
 import { parseClusterNodes, parseClusterSlots } from '../../../lib/master/topology/clusterReplies';
-import {
-  endpointFor,
-  locatedBy,
-  PORT,
-  type Responder,
-  useStubbedTopology,
-} from '../../connections/unit/stubbedTopology';
+import { endpointFor, locatedBy, PORT, type Responder, useStubbedTopology } from '../../support/stubbedTopology';
 
 const POLL_MS = 1_000;
 

@@ -3,7 +3,7 @@ import { parseConfig } from '../../../lib/config/LockConfig';
 import { formatHostAndPort, type MasterEndpoint } from '../../../lib/config/MasterEndpoint';
 import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { HostileMaster } from '../../support/HostileMaster';
-import { configErrorOf } from '../../config/unit/configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 interface Connecting {
   connect(): Promise<unknown>;

@@ -5,7 +5,7 @@ import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { ConfigParams, type ConfigSource } from '../../../lib/contract/ConfigParams';
 import { Descriptor } from '../../../lib/contract/Descriptor';
 import { References } from '../../../lib/contract/References';
-import { configErrorOf } from '../../config/unit/configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 /** References whose discovery returns the given connections, and whose store returns a fixed credential. */
 const discovering = (...answers: ConfigSource[]): References =>

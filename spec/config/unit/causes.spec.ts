@@ -5,7 +5,7 @@ import { parseCommandLine } from '../../../lib/cli/commandLine';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { parseFile } from './parseFile';
-import { configErrorOf } from './configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 describe('The error for a bad configuration', () => {
   const upstash = { exec: () => {}, client: { baseUrl: 'https://example.invalid' } };

@@ -10,7 +10,7 @@ import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
 import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { PASS_THE_CLIENT } from '../../../lib/contract/configErrors';
 import { ConfigParams } from '../../../lib/contract/ConfigParams';
-import { configErrorOf } from './configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 import { parseFile } from './parseFile';
 
 type Settings = Readonly<Record<string, unknown>>;

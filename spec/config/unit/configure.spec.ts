@@ -4,7 +4,7 @@ import { RedisLock } from '../../../lib';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { ConfigParams } from '../../../lib/contract/ConfigParams';
-import { configErrorOf } from './configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 const namesAndAddresses = async (given: unknown): Promise<string[]> =>
   (await resolveMasters(null, parseConfig(given), null)).map(({ name, address }) => `${name} ${address}`);

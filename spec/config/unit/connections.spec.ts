@@ -4,7 +4,7 @@ import { parseConfig } from '../../../lib/config/LockConfig';
 import { type MasterEndpoint, Secret } from '../../../lib/config/MasterEndpoint';
 import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { ConfigParams, type ConfigSource } from '../../../lib/contract/ConfigParams';
-import { configErrorOf } from './configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 const mastersOf = (source: ConfigSource): Promise<readonly MasterEndpoint[]> =>
   resolveMasters(null, parseConfig(source), null);

@@ -5,7 +5,7 @@ import { ConfigParams, type ConfigSource } from '../../../lib/contract/ConfigPar
 import { type ContextLike, type IContext, Context } from '../../../lib/contract/Context';
 import { Descriptor } from '../../../lib/contract/Descriptor';
 import { type IReferences, References } from '../../../lib/contract/References';
-import { configErrorOf } from './configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 /** Returns `name user:password` for each master. */
 const credentialsOf = async (source: ConfigSource, references: IReferences | null = null): Promise<string[]> =>

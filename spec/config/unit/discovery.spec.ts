@@ -6,7 +6,7 @@ import { ConfigParams, type ConfigSource } from '../../../lib/contract/ConfigPar
 import type { IContext } from '../../../lib/contract/Context';
 import { Descriptor } from '../../../lib/contract/Descriptor';
 import { References } from '../../../lib/contract/References';
-import { configErrorOf } from './configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 class Discovery {
   readonly lookups: [context: IContext, key: string][] = [];

@@ -2,7 +2,7 @@
 import { expect } from 'chai';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { resolveMasters } from '../../../lib/config/resolveMasters';
-import { configErrorOf } from './configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 import { parseFile } from './parseFile';
 
 const numbered = (count: number, prefix: string): string[] =>

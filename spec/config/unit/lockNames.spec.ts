@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { parseFile } from './parseFile';
-import { configErrorOf } from './configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 describe('A mistyped setting that would name another lock', () => {
   const sections: [config: object, key: string, code: string][] = [

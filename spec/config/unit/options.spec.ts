@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { type LockOptions, OPTION_KEYS, quorumSize } from '../../../lib/config/LockOptions';
 import { ConfigParams } from '../../../lib/contract/ConfigParams';
-import { configErrorOf } from './configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 const optionsOf = (options: Record<string, unknown>): LockOptions => parseConfig({ options }).options;
 

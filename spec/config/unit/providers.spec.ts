@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { resolveMasters } from '../../../lib/config/resolveMasters';
-import { configErrorOf } from './configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 const open = async (source: object): Promise<readonly string[]> => {
   const masters = await resolveMasters(null, parseConfig(source), null);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { addressOf, formatHostAndPort } from '../../../lib/config/MasterEndpoint';
 import { parseUri, type RedisUri } from '../../../lib/config/redisUri';
-import { configErrorOf } from './configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 const locationOf = (target: RedisUri['target']): string =>
   target.kind === 'slot' ? target.cluster.nodes.map(formatHostAndPort).join() : addressOf(target);

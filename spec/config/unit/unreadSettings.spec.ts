@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { parseConfig } from '../../../lib/config/LockConfig';
-import { configErrorOf } from './configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 type Settings = Readonly<Record<string, unknown>>;
 

@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
 import { resolveMasters } from '../../../lib/config/resolveMasters';
-import { configErrorOf } from './configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 const endpointsOf = (config: unknown): Promise<readonly MasterEndpoint[]> =>
   resolveMasters(null, parseConfig(config), null);

@@ -5,7 +5,7 @@ import { PASS_THE_CLIENT } from '../../../lib/contract/configErrors';
 import { ConfigParams } from '../../../lib/contract/ConfigParams';
 import { Descriptor } from '../../../lib/contract/Descriptor';
 import { References } from '../../../lib/contract/References';
-import { configErrorOf } from './configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 const passwordOf = (): string => 'hunter2';
 class Provider {}

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { OPTION_KEYS } from '../../../lib/config/LockOptions';
 import type { ConfigSource } from '../../../lib/contract/ConfigParams';
-import { configErrorOf } from './configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 describe('The warnings about a configuration', () => {
   const cases: [title: string, source: ConfigSource, warnings: string[]][] = [

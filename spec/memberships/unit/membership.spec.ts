@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { findOverlapping, hasJointQuorum, type OverlappingMembership } from '../../../lib/admission/membership';
 import { majority } from '../../../lib/config/majority';
-import { buildView, OTHER, OWN, ownMembership } from '../../recovery/unit/guardStates';
+import { buildView, OTHER, OWN, ownMembership } from '../../support/guardStates';
 
 /**
  * What a process with the membership `own` finds while other processes use `other`.

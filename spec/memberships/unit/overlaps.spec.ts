@@ -10,7 +10,7 @@ import {
 import { MasterError } from '../../../lib/master/errors';
 import type { Master } from '../../../lib/master/Master';
 import { GONE, GRANTED, participantsOf, type Vote } from '../../../lib/quorum/Votes';
-import { buildEntry, buildView, OTHER, OWN, ownMembership } from '../../recovery/unit/guardStates';
+import { buildEntry, buildView, OTHER, OWN, ownMembership } from '../../support/guardStates';
 
 const ABC = ownMembership('ABC');
 

@@ -6,7 +6,7 @@ import { createMembership } from '../../../lib/admission/membership';
 import { parseServerInfo } from '../../../lib/master/ServerInfo';
 import { decodeGuardState, encodeGuardState } from '../../../lib/protocol/guardRecord';
 import { membershipField } from '../../../lib/protocol/guardScripts';
-import { buildHeartbeat } from '../../recovery/unit/guardStates';
+import { buildHeartbeat } from '../../support/guardStates';
 
 const RUNS = { seed: 20261222, numRuns: 500 } as const;
 

@@ -6,7 +6,7 @@ import { heartbeatIntervalMs } from '../../../lib/admission/membership';
 import type { Master } from '../../../lib/master/Master';
 import { encodeGuardState } from '../../../lib/protocol/guardRecord';
 import { TIMERS } from '../../support/fakeTimers';
-import { buildGuardState, OWN, ownMembership } from './guardStates';
+import { buildGuardState, OWN, ownMembership } from '../../support/guardStates';
 import { CLOCK_MS, entryOfAge, RecordKeeper } from './RecordKeeper';
 
 /** The id of the entry that covers only our key prefix. */

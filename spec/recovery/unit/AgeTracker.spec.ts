@@ -3,7 +3,7 @@ import { type SinonFakeTimers, useFakeTimers } from 'sinon';
 import { AgeTracker } from '../../../lib/admission/AgeTracker';
 import { hostTimestamp } from '../../../lib/admission/hostClock';
 import type { HostTimestamp, MinimumAge } from '../../../lib/protocol/guardRecord';
-import { buildEntry, buildGuardState, OWN } from './guardStates';
+import { buildEntry, buildGuardState, OWN } from '../../support/guardStates';
 
 describe('AgeTracker', () => {
   let clock: SinonFakeTimers;

@@ -13,7 +13,7 @@ import {
   type HostTimestamp,
   type MembershipEntry,
 } from '../../../lib/protocol/guardRecord';
-import { buildEntry, buildGuardState, LEGACY, OTHER, OWN, ownMembership } from './guardStates';
+import { buildEntry, buildGuardState, LEGACY, OTHER, OWN, ownMembership } from '../../support/guardStates';
 
 const MASTER_CLOCK_MS = 91_000;
 

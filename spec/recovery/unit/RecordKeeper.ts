@@ -3,7 +3,7 @@ import type { Master } from '../../../lib/master/Master';
 import { parseServerInfo, type ServerInfo } from '../../../lib/master/ServerInfo';
 import { decodeGuardState, type GuardState, type MembershipEntry } from '../../../lib/protocol/guardRecord';
 import { READ_GUARD } from '../../../lib/protocol/guardScripts';
-import { buildEntry } from './guardStates';
+import { buildEntry } from '../../support/guardStates';
 
 /** The time on the clock of every {@link RecordKeeper}. */
 export const CLOCK_MS = 1_000_000;

@@ -10,7 +10,7 @@ import {
 import { ballotFor } from '../../../lib/admission/crashVector';
 import { findOverlapping, type MasterView } from '../../../lib/admission/membership';
 import type { GuardState } from '../../../lib/protocol/guardRecord';
-import { buildEntry, buildView, LEGACY, OTHER, OWN, ownMembership, type ViewOptions } from './guardStates';
+import { buildEntry, buildView, LEGACY, OTHER, OWN, ownMembership, type ViewOptions } from '../../support/guardStates';
 
 const ABC = ownMembership('ABC');
 

@@ -7,7 +7,7 @@ import { GUARD_KEY } from '../../../lib/storage/constants';
 import { decodeClaim, encodeClaim, encodeGuardState } from '../../../lib/protocol/guardRecord';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import { GUARD_MS, restartEmpty, useVirtualMasters } from '../../support/virtualMasters';
-import { buildGuardState, ownMembership } from './guardStates';
+import { buildGuardState, ownMembership } from '../../support/guardStates';
 import { CLOCK_MS, RecordKeeper } from './RecordKeeper';
 
 /** The ids of the processes that have a copy claim on a server. */

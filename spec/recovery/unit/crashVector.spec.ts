@@ -4,7 +4,7 @@ import { ballotFor, incarnationOf, mergeVectors } from '../../../lib/admission/c
 import { VectorTracker } from '../../../lib/admission/VectorTracker';
 import type { Master } from '../../../lib/master/Master';
 import type { CrashVector } from '../../../lib/protocol/guardRecord';
-import { buildGuardState, OWN, ownMembership } from './guardStates';
+import { buildGuardState, OWN, ownMembership } from '../../support/guardStates';
 
 const OLD = ballotFor(undefined, 'old', 9_000);
 const NEW = ballotFor(OLD, 'new', 10_000);

@@ -7,7 +7,7 @@ import {
 } from '../../../lib/admission/admissionRules';
 import type { MasterView } from '../../../lib/admission/membership';
 import { RUN_MARKER_SUFFIX } from '../../../lib/storage/constants';
-import { buildView, OTHER, ownMembership, type ViewOptions } from './guardStates';
+import { buildView, OTHER, ownMembership, type ViewOptions } from '../../support/guardStates';
 
 /** Whether a process that has just started with these members admits the candidate without a copy. */
 function isFounder(members: string, candidate: MasterView, ...peers: readonly MasterView[]): boolean {

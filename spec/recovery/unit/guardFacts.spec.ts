@@ -8,7 +8,7 @@ import { hostTimestamp } from '../../../lib/admission/hostClock';
 import type { MasterView, Membership } from '../../../lib/admission/membership';
 import type { Master } from '../../../lib/master/Master';
 import { encodeGuardState, type GuardState } from '../../../lib/protocol/guardRecord';
-import { buildGuardState, LEGACY, OTHER, OWN, ownMembership } from './guardStates';
+import { buildGuardState, LEGACY, OTHER, OWN, ownMembership } from '../../support/guardStates';
 import { CLOCK_MS, entryOfAge, RecordKeeper } from './RecordKeeper';
 
 const GUARD_MS = 60_000;

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { type Heartbeat, isHeartbeatDue, withHeartbeat } from '../../../lib/admission/heartbeat';
 import { UNKNOWN_AGE } from '../../../lib/protocol/guardRecord';
-import { buildEntry, buildGuardState, buildHeartbeat, OWN } from './guardStates';
+import { buildEntry, buildGuardState, buildHeartbeat, OWN } from '../../support/guardStates';
 
 const HEARTBEAT = buildHeartbeat();
 

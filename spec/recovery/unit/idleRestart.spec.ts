@@ -3,7 +3,7 @@ import { isIdleRestart } from '../../../lib/admission/incarnation';
 import { parseServerInfo } from '../../../lib/master/ServerInfo';
 import { EMPTY_ENTRY, type MembershipEntry } from '../../../lib/protocol/guardRecord';
 import type { GuardRecord } from '../../../lib/protocol/guardScripts';
-import { buildGuardState, OWN } from './guardStates';
+import { buildGuardState, OWN } from '../../support/guardStates';
 import { CLOCK_MS, entryOfAge } from './RecordKeeper';
 
 describe('A restart from an append-only file', () => {

@@ -8,7 +8,7 @@ import {
 } from '../../../lib/admission/incarnation';
 import { isDurable, parseServerInfo, type ServerInfo } from '../../../lib/master/ServerInfo';
 import { UNKNOWN_AGE } from '../../../lib/protocol/guardRecord';
-import { buildEntry, buildGuardState } from './guardStates';
+import { buildEntry, buildGuardState } from '../../support/guardStates';
 
 /** What a server reports after a restart. */
 function restartedServer(overrides: Partial<ServerInfo> = {}): ServerInfo {

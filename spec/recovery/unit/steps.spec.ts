@@ -21,7 +21,7 @@ import {
   type MembershipEntry,
 } from '../../../lib/protocol/guardRecord';
 import { READ_GUARD } from '../../../lib/protocol/guardScripts';
-import { buildGuardState, LEGACY, OTHER, OWN, ownMembership } from './guardStates';
+import { buildGuardState, LEGACY, OTHER, OWN, ownMembership } from '../../support/guardStates';
 import { CLOCK_MS, entryOfAge, RecordKeeper } from './RecordKeeper';
 
 /** The id of the entry that covers only our key prefix. */

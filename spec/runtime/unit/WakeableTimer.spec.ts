@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { createSandbox, useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { MAX_TIMER_MS } from '../../../lib/runtime/Timer';
 import { WakeableTimer, type WakeReason } from '../../../lib/runtime/WakeableTimer';
-import { flushPromises } from '../../waiting/unit/localWaiters';
+import { flushPromises } from '../../support/localWaiters';
 
 describe('WakeableTimer', () => {
   let time: SinonFakeTimers;

@@ -1,13 +1,7 @@
 import { expect } from 'chai';
 import type { SentinelGroup } from '../../../lib/config/MasterEndpoint';
 import { MasterError } from '../../../lib/master/errors';
-import {
-  endpointFor,
-  locatedBy,
-  PORT,
-  type Responder,
-  useStubbedTopology,
-} from '../../connections/unit/stubbedTopology';
+import { endpointFor, locatedBy, PORT, type Responder, useStubbedTopology } from '../../support/stubbedTopology';
 
 /** Long enough for one poll. */
 const POLL_MS = 1_100;

@@ -5,7 +5,7 @@ import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { ConfigParams, type ConfigSource } from '../../../lib/contract/ConfigParams';
 import { Descriptor } from '../../../lib/contract/Descriptor';
 import { References } from '../../../lib/contract/References';
-import { configErrorOf } from '../../config/unit/configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 const references = References.fromTuples(
   new Descriptor('app', 'discovery', 'memory', 'd', '1.0'),

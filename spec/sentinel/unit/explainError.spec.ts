@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { MasterError } from '../../../lib/master/errors';
-import { PORT, useStubbedTopology } from '../../connections/unit/stubbedTopology';
+import { PORT, useStubbedTopology } from '../../support/stubbedTopology';
 
 describe('A denial by the master of a Sentinel group', () => {
   const topology = useStubbedTopology();

@@ -12,10 +12,10 @@ import { ConfigParams } from '../../../lib/contract/ConfigParams';
 import { Descriptor } from '../../../lib/contract/Descriptor';
 import { References } from '../../../lib/contract/References';
 import { resolveMasters } from '../../../lib/config/resolveMasters';
-import { configErrorOf } from '../../config/unit/configErrorOf';
+import { configErrorOf } from '../../support/configErrorOf';
 
 const pem = (what: string, body = 'AAAA'): string => `-----BEGIN ${what}-----\n${body}\n-----END ${what}-----\n`;
-const fileOf = (name: string): string => readFileSync(join(__dirname, '../certificates', name), 'utf8');
+const fileOf = (name: string): string => readFileSync(join(__dirname, '../../support/certificates', name), 'utf8');
 
 const [CA, CERT, KEY] = [fileOf('authority.crt'), fileOf('client.crt'), fileOf('client.key')];
 const TRUSTED_CA = CA.replaceAll('CERTIFICATE', 'TRUSTED CERTIFICATE');

@@ -10,7 +10,7 @@ import type { Vote } from '../../../lib/quorum/Votes';
 import { sleep } from '../../../lib/runtime/sleep';
 import { nextTick } from '../../support/fakeTimers';
 import { useLocks } from '../../support/locks';
-import { FakeLease } from './localWaiters';
+import { FakeLease } from '../../support/localWaiters';
 import { GRANTED, stubSession } from './stubSession';
 
 const TTL_MS = 30_000;

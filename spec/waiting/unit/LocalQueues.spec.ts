@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { LocalQueues } from '../../../lib/acquire/LocalQueues';
-import { FakeLease, joinWaiters, flushPromises } from './localWaiters';
+import { FakeLease, joinWaiters, flushPromises } from '../../support/localWaiters';
 
 describe('LocalQueues', () => {
   let clock: SinonFakeTimers;

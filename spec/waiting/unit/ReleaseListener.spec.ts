@@ -8,7 +8,7 @@ import type { LockOptions } from '../../../lib/config/LockOptions';
 import type { Subscriber } from '../../../lib/master/connection/Subscription';
 import { permitKey, semaphoreOf } from '../../../lib/protocol/lockKinds';
 import type { MasterSet } from '../../../lib/quorum/MasterSet';
-import { flushPromises } from './localWaiters';
+import { flushPromises } from '../../support/localWaiters';
 
 const SINGLE_KEY = new KeyReservations(false);
 const fakeSchedule = (): RetrySchedule => {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { LocalQueues } from '../../../lib/acquire/LocalQueues';
 import { READER, semaphoreOf } from '../../../lib/protocol/lockKinds';
-import { FakeLease } from './localWaiters';
+import { FakeLease } from '../../support/localWaiters';
 
 describe('The local queues of locks with several holders', () => {
   let queues: LocalQueues;

@@ -3,11 +3,11 @@
 import { expect } from 'chai';
 import type { Lease, RedisLock } from '../../lib';
 import type { MembershipEntry } from '../../lib/protocol/guardRecord';
-import { addressesOf, GENEROUS_TIMEOUTS, LONG, type Locks } from '../support/locks';
-import { RedisServer } from '../support/RedisServer';
-import { TcpProxy } from '../support/TcpProxy';
-import { ageIncarnation, rewriteGuardState } from '../support/guardRecords';
-import { until } from '../support/until';
+import { addressesOf, GENEROUS_TIMEOUTS, LONG, type Locks } from './locks';
+import { RedisServer } from './RedisServer';
+import { TcpProxy } from './TcpProxy';
+import { ageIncarnation, rewriteGuardState } from './guardRecords';
+import { until } from './until';
 
 /** Starts fresh servers for each test. Call it in the body of a suite. */
 export function useServers(count: number, args: readonly string[] = []): readonly RedisServer[] {

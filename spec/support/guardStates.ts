@@ -1,12 +1,7 @@
 /** Builders for the memberships, guard states and master views of the admission specs. Each letter names a master. */
-import type { Heartbeat } from '../../../lib/admission/heartbeat';
-import type { MasterView, Membership } from '../../../lib/admission/membership';
-import {
-  EMPTY_ENTRY,
-  EMPTY_GUARD_STATE,
-  type GuardState,
-  type MembershipEntry,
-} from '../../../lib/protocol/guardRecord';
+import type { Heartbeat } from '../../lib/admission/heartbeat';
+import type { MasterView, Membership } from '../../lib/admission/membership';
+import { EMPTY_ENTRY, EMPTY_GUARD_STATE, type GuardState, type MembershipEntry } from '../../lib/protocol/guardRecord';
 
 /** The id of the membership of the process under test. */
 export const OWN = 'own';

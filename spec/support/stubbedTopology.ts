@@ -1,12 +1,12 @@
 /** Replaces the connections to Sentinels and cluster nodes, so that a test can give each host its replies in fake time. */
 import { createSandbox, type SinonFakeTimers } from 'sinon';
-import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
-import { MasterError } from '../../../lib/master/errors';
-import { TopologyConnection } from '../../../lib/master/topology/TopologyConnection';
-import { TopologyWatcher } from '../../../lib/master/topology/TopologyWatcher';
-import { endpointAt } from '../../support/endpointAt';
-import { TIMERS } from '../../support/fakeTimers';
-import { LONG } from '../../support/until';
+import type { MasterEndpoint } from '../../lib/config/MasterEndpoint';
+import { MasterError } from '../../lib/master/errors';
+import { TopologyConnection } from '../../lib/master/topology/TopologyConnection';
+import { TopologyWatcher } from '../../lib/master/topology/TopologyWatcher';
+import { endpointAt } from './endpointAt';
+import { TIMERS } from './fakeTimers';
+import { LONG } from './until';
 
 export const PORT = 6379;
 

@@ -5,12 +5,12 @@ import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RedisLock } from '../../lib';
-import { LOCK_USES } from '../support/lockUses';
-import { MasterConnection } from '../support/MasterConnection';
-import { RedisServer } from '../support/RedisServer';
-import { removeFolder } from '../support/removeFolder';
-import { PATIENT_MS, until } from '../support/until';
-import { ROOT } from './programs';
+import { LOCK_USES } from './lockUses';
+import { MasterConnection } from './MasterConnection';
+import { RedisServer } from './RedisServer';
+import { removeFolder } from './removeFolder';
+import { PATIENT_MS, until } from './until';
+import { ROOT } from './pages';
 
 export const ACL_FILE = join(ROOT, 'examples', 'redis', 'users.acl');
 

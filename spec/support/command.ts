@@ -1,9 +1,9 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { constants } from 'node:os';
 import { join } from 'node:path';
-import { onProcessExit } from '../support/onProcessExit';
-import type { Master } from '../support/Master';
-import { bundle } from '../support/typescript';
+import { onProcessExit } from './onProcessExit';
+import type { Master } from './Master';
+import { bundle } from './typescript';
 
 /** The program and the arguments that start `redlock` with generous timeouts. */
 export const REDLOCK = [process.execPath, bundle(join(__dirname, 'patientRedlock.ts'))];
