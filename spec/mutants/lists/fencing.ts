@@ -36,7 +36,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'the acceptance of a superseded server counts',
-    file: 'lib/quorum/Votes.ts',
+    file: 'lib/quorum/FencingProposal.ts',
     text: ' && this.#incarnations.isCurrent(index)',
     replacement: '',
     spec: 'spec/fencing/unit/FencingTokens.spec.ts',
@@ -44,7 +44,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'the counter of a master that refuses is ignored',
-    file: 'lib/quorum/Votes.ts',
+    file: 'lib/quorum/FencingProposal.ts',
     text: '? [verdict.highest] : []',
     replacement: '? [] : []',
     spec: 'spec/fencing/unit/FencingTokens.spec.ts',
@@ -92,7 +92,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'the counter of a master that accepts is ignored',
-    file: 'lib/quorum/Votes.ts',
+    file: 'lib/quorum/FencingProposal.ts',
     text: 'return [this.fencingToken];',
     replacement: 'return [];',
     spec: 'spec/fencing/unit/FencingTokens.spec.ts',
