@@ -7,7 +7,7 @@
  * monotonic clock from the first reading that contained the item, and is raised whenever a reading proves that the item
  * is older.
  *
- * See docs/internals/protocol.md, "Measuring time".
+ * See docs/internals/admission.md, "Measuring time".
  */
 import {
   decodeClaim,

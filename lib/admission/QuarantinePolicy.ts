@@ -6,7 +6,7 @@
  * admit a master after the default 60 s while the service still holds ten-minute locks. So a process waits for the
  * longest guard that it knows of, including the one that the masters have stored.
  *
- * See docs/internals/protocol.md, "Three ways to be admitted".
+ * See docs/internals/admission.md, "Three ways to be admitted".
  */
 import type { GuardReading } from './guardReading';
 import type { Membership } from './membership';

@@ -13,7 +13,7 @@ import type { MasterView, Membership, MembershipId, OverlappingMembership } from
  * for masters that were merely idle, because their first lock must not wait for a scan of all keys.
  *
  * A master that has served our membership counts as idle even if other lists of masters were used in between. See
- * docs/internals/protocol.md, "Limits when a server is replaced".
+ * docs/internals/safety.md, "Limits when a server is replaced".
  *
  * @param views the members that this process can reach, including `view`
  */

@@ -6,7 +6,7 @@
  * missing or damaged, and when it was written before the server's last restart or promotion. A restart with data counts
  * too, because the data may come from an old snapshot.
  *
- * See docs/internals/protocol.md, "Detecting data loss".
+ * See docs/internals/admission.md, "Detecting data loss".
  */
 import { randomBytes } from 'node:crypto';
 import { isDurable, type ServerInfo } from '../master/ServerInfo';

@@ -1,5 +1,5 @@
 /**
- * Rule 6 of the crash vectors (see docs/internals/protocol.md): a round ignores the vote of a master if this process has learned of
+ * Rule 6 of the crash vectors (see docs/internals/admission.md): a round ignores the vote of a master if this process has learned of
  * a new incarnation of it since the round began. Such a vote may come from the previous server, and the new one may have
  * copied from the others before our request reached them.
  */

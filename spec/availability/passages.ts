@@ -14,11 +14,11 @@ export const PASSAGES = {
   lateReply: { file: 'docs/options.md', quote: 'before the library goes on without its vote' },
   plainKey: { file: 'docs/migrating.md', quote: 'The plain key lives on one primary' },
   handOverInRollout: {
-    file: 'docs/internals/special-cases.md',
+    file: 'docs/special-cases.md',
     quote: 'a lock that an old process hands over to a new one can be lost',
   },
   handOverOnTheWayBack: {
-    file: 'docs/internals/special-cases.md',
+    file: 'docs/special-cases.md',
     quote: 'a lock that was handed over can stay taken until its TTL ends',
   },
   unnoticed: { file: 'lib/api/Lock.ts', quote: 'as far as this process knows' },

@@ -1,6 +1,6 @@
 /**
  * Checks the rules for memberships that share masters and are active at the same time. Letters name masters, so "ABC" is
- * a membership of three. See "Membership changes" in docs/internals/protocol.md.
+ * a membership of three. See "Membership changes" in docs/internals/admission.md.
  */
 
 import { expect } from 'chai';

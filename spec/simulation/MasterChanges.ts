@@ -127,7 +127,7 @@ export class MasterChanges {
     spare.mayRecover = true;
   }
 
-  /** Whether the protocol tolerates a second running server behind this name. See docs/internals/protocol.md. */
+  /** Whether the protocol tolerates a second running server behind this name. See docs/internals/safety.md. */
   #mayMoveName(number: number): boolean {
     const { servers, mainMembership } = this.system;
     const peers = mainMembership.filter((peer) => peer !== number);
