@@ -12,7 +12,8 @@
 #    docs/command.md, replace "the packed tarball" with the package's name. Remove "(unreleased)" from CHANGELOG.md, and
 #    "Once the package is on npm" from docs/upgrading.md.
 # 3. Commit and push `main`. Wait until the workflows CI and Pages have passed, because a published version cannot be replaced.
-#    Then update what README.md and docs/internals/known-issues.md say about the tested systems, and commit that too.
+#    Then update what README.md and docs/internals/known-issues.md say about the tested systems. The site now exists, so add
+#    https://pip-services4.github.io/pip-services4-redlock-node/ to the README's table of pages, as the API reference. Commit that too.
 # 4. Run `npm ci`, `npm login` and `npm publish`, with two-factor authentication. This version has no provenance.
 # 5. In the package's settings on npm, add this repository, release.yml and the environment `npm` as the trusted publisher, and
 #    select `npm publish` under "Allowed actions". Under "Publishing access", disallow tokens.

@@ -19,7 +19,8 @@ describe("The README's first example", function () {
   });
 
   it('works again right after Redis has been stopped and started', async () => {
-    const example = blocksOf(README)[0] ?? expect.fail('the README has no example');
+    const example =
+      blocksOf(README).find(({ language }) => language === 'ts') ?? expect.fail('the README has no example');
     const text = example.text.replace(
       "'redis://127.0.0.1:6379'",
       `'${server.uri}', ${JSON.stringify(GENEROUS_TIMEOUTS)}`,

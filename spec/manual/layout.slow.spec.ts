@@ -5,11 +5,11 @@ import { blocksOf, pageAt, PAGES, README } from '../support/pages';
 const PARSERS: Readonly<Record<string, string>> = { ts: 'typescript', js: 'babel', yaml: 'yaml' };
 
 describe('The documentation', () => {
-  it('has a README that starts with an example and gives the commands for the tests and the demo', () => {
-    const [first, ...others] = blocksOf(README);
+  it('has a README whose first 30 lines give the commands for the demo, the tests and the installation', () => {
+    const firstScreen = README.text.split('\n').slice(0, 30);
 
-    expect(first?.language).to.equal('ts');
-    expect(others.map(({ text }) => text)).to.include.members(['npm ci && npm test', 'npm ci && npm run demo']);
+    expect(firstScreen).to.include.members(['npm ci && npm test', 'npm ci && npm run demo']);
+    expect(firstScreen.join('\n')).to.match(/^npm install /m);
   });
 
   it('links to every page from its index, and to the index from the README', () => {
