@@ -114,14 +114,11 @@ export class Attempts {
 
   /** Runs the rounds of one attempt, as soon as the limit on this process's concurrent rounds allows it. */
   async #runRounds(queueEntry: QueueEntry | null): Promise<AttemptResult> {
-    const { roundLimiter, throttle, masterSet } = this.session;
+    const { roundLimiter, masterSet } = this.session;
     const { ttlMs, fencing, kind } = this.request;
     const lastFailure = this.waiter.queue.lastFailedAttempt;
     if (!roundLimiter.tryEnter() && !(await this.#waitForCapacity()))
       return lastFailure ?? masterSet.overloadedAttempt();
-    // This is set only for an attempt that is sent. Calls that were held back would otherwise ask to leave wait queues that
-    // they never joined, and those requests alone can keep the masters overloaded.
-    if (queueEntry !== null) this.waiter.queue.mayBeInWaitQueue = true;
     try {
       const rounds = fencing ? masterSet.fencing : masterSet.rounds;
       const followUps = new FollowUpRounds(this.session, this.schedule, this.waiter.queue, this.#permitPicker);
@@ -131,9 +128,8 @@ export class Attempts {
         const orphans = this.#orphansToDiscount();
         this.#deletePreviousToken();
         const result = await rounds.acquire(this.redisKeys(), ttlMs, queueEntry, options);
-        throttle.onRound(result, ttlMs);
+        this.#onRound(result, queueEntry);
         if (result.kind === 'granted') return result;
-        this.#previousToken = result.token;
         if (followUps.shouldRepeatAtOnce(result)) continue;
         const delayMs = followUps.delayAfterSplitVote(result);
         if (delayMs === null || !(await this.#deferToOtherContender(delayMs)))
@@ -143,6 +139,16 @@ export class Attempts {
     } finally {
       roundLimiter.leave();
     }
+  }
+
+  #onRound(result: AttemptResult, queueEntry: QueueEntry | null): void {
+    const { throttle } = this.session;
+    throttle.onRound(result, this.request.ttlMs);
+    if (result.kind !== 'granted') this.#previousToken = result.token;
+    // In an overload, most calls want a free key, and their requests to leave wait queues that they never joined would keep
+    // the masters overloaded. If such a call was queued after all, `ReleaseListener` passes its reservation on.
+    const isLostInOverload = result.kind === 'no-quorum' && throttle.hasSeenOverload;
+    if (queueEntry !== null && !isLostInOverload) this.waiter.queue.mayBeInWaitQueue = true;
   }
 
   /**

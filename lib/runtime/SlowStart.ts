@@ -9,9 +9,11 @@ const FAST_FRACTION = 1 / 16;
 /** A reply is slow if it has used up this share of the margin that the fastest one left before the timeout. */
 const SLOW_FRACTION = 1 / 4;
 
-/** A reply is steady if it differs by at most this from the fastest one. It adds a request for each 40 ms that it took. */
-const STEADY_MS = 8;
-const STEADY_MS_PER_REQUEST = 40;
+/** Until an overload is seen, a usual reply adds one request for each such part of the fastest one's delay. */
+const MS_PER_EXTRA_REQUEST = 40;
+
+/** How far the fastest reply moves towards each slow one, while batches are at their smallest. */
+const FORGETTING_FRACTION = 1 / 16;
 
 /** The lowest limit is one request for each such part of the round trip, or a distant process would take long to catch up. */
 const MS_PER_REQUEST = 4;
@@ -32,7 +34,7 @@ export function idleClockMs(): number {
  * would otherwise be taken for an overloaded one.
  */
 export class SlowStart {
-  /** Whether a reply has been slow, or a request has timed out after a reply. Until then, the servers may well be idle. */
+  /** Whether a request has timed out after a reply. Until then, the servers may well be idle. */
   hasSeenOverload = false;
   #limit: number;
   readonly #lowestLimit: number;
@@ -62,15 +64,20 @@ export class SlowStart {
   /** @param sentIdleMs {@link idleClockMs} when the request was sent */
   onAnswered(sentIdleMs: number): void {
     const delayMs = this.#delaySince(sentIdleMs);
-    // The length of a queue varies, so a delay that stays the same is more likely that of a slow disk or a longer route.
-    // Callers would wait for seconds if the limit only doubled once for each such delay.
-    const isSteady = !this.hasSeenOverload && Math.abs(delayMs - this.#fastestMs) <= STEADY_MS;
-    this.#adjust(delayMs, isSteady ? Math.max(1, delayMs / STEADY_MS_PER_REQUEST) : 1);
+    const shorterMs = Math.min(delayMs, this.#fastestMs);
+    // A long delay that stays about the same may be that of a slow disk or a longer route, and not of a queue. Callers
+    // would wait for seconds if the limit only doubled once for each such delay.
+    const isUsual = !this.hasSeenOverload && Math.max(delayMs, this.#fastestMs) <= 2 * shorterMs;
+    if (isUsual) this.#adjust(shorterMs, Math.max(1, shorterMs / MS_PER_EXTRA_REQUEST));
+    else this.#adjust(delayMs, 1);
   }
 
-  /** A steady delay means nothing for batches, because processes that send one after another keep a queue at the same length. */
+  /** A usual delay means nothing for batches, because processes that send one after another keep a queue at the same length. */
   onBatchAnswered(sentIdleMs: number, size: number): void {
-    this.#adjust(this.#delaySince(sentIdleMs), size);
+    const delayMs = this.#delaySince(sentIdleMs);
+    this.#adjust(delayMs, size);
+    // If the server has become slower since its fastest reply, the limit would otherwise stay at its lowest for good.
+    if (this.#limit === this.#lowestLimit) this.#fastestMs += FORGETTING_FRACTION * (delayMs - this.#fastestMs);
   }
 
   #delaySince(sentIdleMs: number): number {
@@ -80,7 +87,6 @@ export class SlowStart {
   #adjust(delayMs: number, weight: number): void {
     this.#fastestMs = Math.min(this.#fastestMs, delayMs);
     const change = this.#changeFor(delayMs - this.#fastestMs);
-    this.hasSeenOverload ||= change < 0;
     this.#limit = Math.min(Math.max(this.#limit + weight * change, this.#lowestLimit), this.highestLimit);
   }
 

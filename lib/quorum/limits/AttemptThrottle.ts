@@ -53,6 +53,11 @@ export class AttemptThrottle {
     return (this.#recentTimeouts()?.slowStart ?? null) !== null;
   }
 
+  /** Whether the timeouts have returned after an answer. After a hang of idle masters, they do not. */
+  get hasSeenOverload(): boolean {
+    return this.#recentTimeouts()?.slowStart?.hasSeenOverload === true;
+  }
+
   /**
    * Makes an attempt in its turn. The attempt waits for that no longer than it would wait for a hung master, and then
    * fails without having been sent.
@@ -100,13 +105,13 @@ export class AttemptThrottle {
     this.#queue.close();
   }
 
-  #isExempt({ startedMs }: ThrottledCall, isLast: boolean, { firstMs, latestMs, slowStart }: Timeouts): boolean {
+  #isExempt({ startedMs }: ThrottledCall, isLast: boolean, { firstMs, latestMs }: Timeouts): boolean {
     // A backlog is assumed to last as long again as the timeouts did. Later calls are the load that the masters carried before,
     // and must not be kept waiting because a server has merely become slower.
     if (startedMs - latestMs > latestMs - firstMs) return true;
     // A call must not fail without asking masters that may be healthy again. But on overloaded ones, the last attempts of a
     // whole backlog would cause the next timeouts.
-    const seemsOver = slowStart?.hasSeenOverload === false && isOlderThan(latestMs, this.timeoutMs);
+    const seemsOver = !this.hasSeenOverload && isOlderThan(latestMs, this.timeoutMs);
     return isLast && (startedMs >= latestMs || seemsOver);
   }
 

@@ -5,6 +5,12 @@
 const CAPACITY_FRACTION = 0.75;
 
 /**
+ * A lease with less validity than this is renewed whatever has failed before. The limit needs eight round trips to open again,
+ * so on a distant or slow master it would otherwise lose the locks that it is meant to save.
+ */
+const URGENT_MS = 5_000;
+
+/**
  * Limits how many automatic renewals this process has in flight.
  *
  * After an outage, the renewals of all processes are due at once, and would make each other time out until the locks
@@ -18,8 +24,10 @@ export class RenewalLimit {
   /** @param roundCapacity returns the current limit on concurrent rounds */
   constructor(private readonly roundCapacity: () => number) {}
 
-  get isReached(): boolean {
-    return this.#inFlight >= Math.min(this.#limit, CAPACITY_FRACTION * this.roundCapacity());
+  /** @param remainingMs the validity that the lease has left */
+  admits(remainingMs: number): boolean {
+    if (this.#inFlight >= CAPACITY_FRACTION * this.roundCapacity()) return false;
+    return this.#inFlight < this.#limit || remainingMs < URGENT_MS;
   }
 
   enter(): void {

@@ -23,12 +23,21 @@ describe('SlowStart', () => {
     expect(limitsAfter([1, 100, 100])).to.deep.equal([2, 2, 3]);
   });
 
-  it('rises faster if a long delay stays the same', () => {
-    expect(limitsAfter([360, 320, 320])).to.deep.equal([2, 3, 11]);
+  it('rises faster if a long delay stays about the same', () => {
+    expect(limitsAfter([200, 350, 240])).to.deep.equal([2, 7, 12]);
   });
 
-  it('does not rise faster once a slow reply has shown a queue', () => {
-    expect(limitsAfter([320, 450, 320])).to.deep.equal([2, 1, 2]);
+  it('does not rise faster once the timeouts have returned', () => {
+    const slowStart = new SlowStart(500, 0);
+    limitsAfter([200], slowStart);
+    slowStart.onTimedOut();
+    expect(limitsAfter([200, 350], slowStart)).to.deep.equal([2, 1]);
+  });
+
+  it('lets batches grow again on a server that has become slower', () => {
+    const slowStart = new SlowStart(500, 0);
+    for (const delayMs of [1, 150, 150, 150, 150, 150, 150]) slowStart.onBatchAnswered(idleClockMs() - delayMs, 1);
+    expect(slowStart.limit).to.be.above(1);
   });
 
   it('tolerates no longer queues for a timeout above one second', () => {
