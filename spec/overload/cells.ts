@@ -1,0 +1,76 @@
+/** The table of loads and events from which a fleet has to recover. */
+
+import { CALLERS, type CallerName } from './callers';
+
+export type FleetEvent =
+  | { readonly kind: 'hang'; readonly ms: number; readonly masters: number }
+  /** One master is down and restarts empty, calls arrive at twice the capacity, or one call keeps the popular key. */
+  | { readonly kind: 'stop' | 'spike' | 'slow holder'; readonly ms: number };
+
+export interface Cell {
+  readonly masters: number;
+  /** The share of the masters' capacity that the calls would need if each took one acquire and one release. */
+  readonly loadPercent: number;
+  readonly event: FleetEvent;
+  readonly caller: CallerName;
+  readonly variant?:
+    | 'twice as many processes'
+    | 'overlapping key lists'
+    | 'ten contended keys'
+    | 'a semaphore'
+    | 'one distant master'
+    | 'mostly renewals';
+}
+
+const LOAD_PERCENTS = [20, 40, 60];
+const SPIKE: FleetEvent = { kind: 'spike', ms: 3_000 };
+const SLOW_HOLDER: FleetEvent = { kind: 'slow holder', ms: 5_000 };
+const hang = (ms: number, masters: number): FleetEvent => ({ kind: 'hang', ms, masters });
+
+/** A single master that is down for 30 s has no row, because no lock with the default TTL can survive that. */
+const SITUATIONS: readonly Pick<Cell, 'masters' | 'event'>[] = [
+  ...[hang(2_000, 1), hang(10_000, 1), SPIKE, SLOW_HOLDER].map((event) => ({ masters: 1, event })),
+  ...[hang(2_000, 3), hang(10_000, 3), hang(2_000, 2), hang(10_000, 2), SPIKE, SLOW_HOLDER].map((event) => ({
+    masters: 3,
+    event,
+  })),
+  { masters: 3, event: { kind: 'stop', ms: 30_000 } },
+];
+
+export const TYPICAL_CELL: Cell = { masters: 3, loadPercent: 40, event: hang(10_000, 3), caller: 'a timeout of 5 s' };
+
+const VARIANTS: readonly Cell[] = [
+  { ...TYPICAL_CELL, variant: 'twice as many processes' },
+  { ...TYPICAL_CELL, variant: 'overlapping key lists', loadPercent: 10, event: SLOW_HOLDER },
+  { ...TYPICAL_CELL, variant: 'overlapping key lists', loadPercent: 20, event: SLOW_HOLDER },
+  { ...TYPICAL_CELL, variant: 'ten contended keys' },
+  { ...TYPICAL_CELL, variant: 'a semaphore' },
+  { ...TYPICAL_CELL, variant: 'one distant master' },
+  { ...TYPICAL_CELL, variant: 'mostly renewals' },
+];
+
+/**
+ * @param isWhole false gives each pair of situation and caller only one of the loads. The loads rotate, so that each
+ *   situation and each caller still meets all of them
+ */
+export function cells(isWhole: boolean): readonly Cell[] {
+  const combinations = SITUATIONS.flatMap((situation, row) =>
+    (Object.keys(CALLERS) as CallerName[]).flatMap((caller, column) =>
+      LOAD_PERCENTS.filter((_, index) => isWhole || index === (row + column) % LOAD_PERCENTS.length).map(
+        (loadPercent) => ({ ...situation, caller, loadPercent }),
+      ),
+    ),
+  );
+  return [...combinations, ...VARIANTS];
+}
+
+/** How soon after the end of the event the calls must succeed again. */
+export function recoveryLimitMs({ loadPercent }: Cell): number {
+  return loadPercent <= 40 ? 10_000 : 20_000;
+}
+
+export function describeCell({ masters, loadPercent, event, caller, variant }: Cell): string {
+  const where = event.kind === 'hang' && event.masters < masters ? `${event.masters} of ${masters}` : masters;
+  const how = variant === undefined ? caller : `${caller} and ${variant}`;
+  return `a ${event.kind} of ${event.ms / 1000} s on ${where} ${masters === 1 ? 'master' : 'masters'} at ${loadPercent}%, with ${how}`;
+}

@@ -1,0 +1,4 @@
+import { TYPICAL_CELL } from './cells';
+import { describeRecovery } from './describeRecovery';
+
+describeRecovery([TYPICAL_CELL]);
