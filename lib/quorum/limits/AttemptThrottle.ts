@@ -77,6 +77,11 @@ export class AttemptThrottle {
       const isWanted = !this.#queue.isClosed && call.signal?.aborted !== true;
       return isWanted && this.#isExempt(call, isLast, timeouts) ? send() : this.#heldBack();
     }
+    return this.#sendInTurn(send, slowStart);
+  }
+
+  /** Uses a turn that has already been counted, and passes it on. */
+  async #sendInTurn(send: () => Promise<AttemptResult>, slowStart: SlowStart): Promise<AttemptResult> {
     try {
       const sentIdleMs = idleClockMs();
       const result = await send();

@@ -24,13 +24,13 @@ describe('The calls of a process whose only master is idle but slow, and then ha
   }
 
   /** Starts 50 calls a second. */
-  async function stream(forMs: number): Promise<readonly Promise<Outcome>[]> {
+  async function stream(forMs: number): Promise<{ readonly ended: Promise<Outcome[]> }> {
     const calls: Promise<Outcome>[] = [];
     for (let ms = 0; ms < forMs; ms += 20) {
       calls.push(call());
       await masters.advance(20);
     }
-    return calls;
+    return { ended: Promise.all(calls) };
   }
 
   /** The late replies make the library keep its connection, so that every attempt reaches the hung master. */
@@ -44,7 +44,7 @@ describe('The calls of a process whose only master is idle but slow, and then ha
 
   it('all succeed if their retries outlast the hang', async () => {
     await hang(1_500);
-    const outcomes = await masters.run(Promise.all(await stream(3_000)));
+    const outcomes = await masters.run((await stream(3_000)).ended);
 
     expect(outcomes.filter(({ code }) => code !== 'granted')).to.deep.equal([]);
   });
