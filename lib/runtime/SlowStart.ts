@@ -19,7 +19,7 @@ const FORGETTING_FRACTION = 1 / 16;
 const MS_PER_REQUEST = 4;
 
 /**
- * A clock that stands still while this process is busy, so that its own delays are not blamed on the servers. Fake
+ * A clock that stops while this process is busy, so that its own delays are not blamed on the servers. Fake
  * timers and other runtimes may lack it.
  */
 export function idleClockMs(): number {
