@@ -140,8 +140,17 @@ describe('AttemptThrottle', () => {
     const [{ masterVotes }] = (await heldBack) as [FailedAttempt];
     const kinds = masterVotes.map(({ vote }) => vote?.kind === 'none' && vote.error.kind);
     expect(kinds).to.deep.equal(['timeout', 'unreachable', 'timeout']);
+    expect(masterVotes[0]).to.have.nested.property('vote.error.message').that.includes('held back');
 
     clock.tick(TIMEOUT_MS + 1);
+    void attempt(1);
+    expect(sent).to.have.length(1);
+  });
+
+  it('sends an attempt that can wait for masters which are reconnecting', () => {
+    failFor(TIMEOUT_MS);
+    for (const master of masters)
+      Object.assign(master, { state: { kind: 'unavailable', error: errorOf('unreachable'), isReconnecting: true } });
     void attempt(1);
     expect(sent).to.have.length(1);
   });

@@ -40,6 +40,13 @@ describe('SlowStart', () => {
     expect(slowStart.limit).to.be.above(1);
   });
 
+  it('does not get used to the delay that its own batches cause', () => {
+    const slowStart = new SlowStart(500, 0);
+    for (const delayMs of [1, 120, 120, 120, 120, 130])
+      slowStart.onBatchAnswered(idleClockMs() - delayMs, slowStart.limit);
+    expect(slowStart.limit).to.equal(1);
+  });
+
   it('tolerates no longer queues for a timeout above one second', () => {
     expect(limitsAfter([1, 300], new SlowStart(5_000, 0))).to.deep.equal([2, 1]);
   });
