@@ -17,7 +17,9 @@ describe('A process whose attempts keep timing out', () => {
     const backlog = Array.from({ length: 50 }, (_, index) => lock.mutex(`key ${index}`, { timeout: LONG }).acquire());
     let error: unknown;
     await until(async () => {
-      error = await rejectionOf(lock.mutex('probe').acquire());
+      // A call's last attempt is held back only if a round has failed during the call. A single attempt is always made.
+      const calls = [lock.mutex('retried').acquire(), lock.mutex('single').tryAcquire()];
+      [error] = await Promise.all(calls.map(rejectionOf));
       return (error as Error).message.includes('held back');
     }, 'an attempt is held back');
     await master.resume();
