@@ -8,4 +8,4 @@ export const STOP_FIRST =
 export const FOLLOW_THE_MASTER = 'use its Sentinels, or an address that always leads to the master';
 
 /** Precedes an `ACL SETUSER` command, whose effect would otherwise end at the server's next restart. */
-export const THEN_SAVE_USERS = 'followed by ACL SAVE (or CONFIG REWRITE if there is no ACL file)';
+export const THEN_SAVE_USERS = 'followed by ACL SAVE, or by CONFIG REWRITE if there is no ACL file';

@@ -206,7 +206,7 @@ describe('The ACL permissions of a lock', function () {
     const { details } = await thrownBy(create({ notify: false }).open('123'), ConnectionException, 'NO_QUORUM');
     for (const { port } of servers) {
       expect(details.getAsString('masters')).to.include(
-        `127.0.0.1:${port}: no-permission (the ACL user lacks ~app:* +pttl +hset: run this command, followed by ACL SAVE (or CONFIG REWRITE if there is no ACL file): ` +
+        `127.0.0.1:${port}: no-permission (the ACL user lacks ~app:* +pttl +hset: run this command, followed by ACL SAVE, or by CONFIG REWRITE if there is no ACL file: ` +
           "ACL SETUSER app '~app:*' +pttl +hset)",
       );
     }
@@ -252,7 +252,7 @@ describe('The ACL permissions of a lock', function () {
     expect(message).to.include('the ACL user lacks +eval +evalsha ');
     expect(message).to.include(', and the optional +client|id +client|info +client|kill +script|load ');
     expect(message).to.include(
-      '&redlock:free:* +pubsub|numsub +subscribe; run this command, followed by ACL SAVE (or CONFIG REWRITE if there is no ACL file): ACL SETUSER app ',
+      '&redlock:free:* +pubsub|numsub +subscribe; run this command, followed by ACL SAVE, or by CONFIG REWRITE if there is no ACL file: ACL SETUSER app ',
     );
 
     const [server] = servers;
@@ -304,7 +304,7 @@ describe('The ACL permissions of a lock', function () {
     await lock.open('123');
     expect(await lock.tryAcquireLock('123', 'key', LONG)).to.equal(true);
     const reason =
-      'the ACL user lacks +set; run this command, followed by ACL SAVE (or CONFIG REWRITE if there is no ACL file): ACL SETUSER app +set';
+      'the ACL user lacks +set; run this command, followed by ACL SAVE, or by CONFIG REWRITE if there is no ACL file: ACL SETUSER app +set';
     const named = `no-permission (${reason})`;
     expect(warnings).to.deep.equal([`Redis master 127.0.0.1:${servers[0]?.port} cannot vote: ${named}`]);
     expect(lock.getStatus().masters.map(({ state }) => state)).to.deep.equal(['unavailable', 'ready', 'ready']);

@@ -35,20 +35,20 @@ describe('The missing permissions of an ACL user', () => {
   for (const [servers, command, key] of DENIALS) {
     it(`are reported as ACL rules on ${servers}`, () => {
       expect(missingAfter(command, ['set', 'time'])).to.equal(
-        'the ACL user lacks +set +time; run this command, followed by ACL SAVE (or CONFIG REWRITE if there is no ACL file): ACL SETUSER app +set +time',
+        'the ACL user lacks +set +time; run this command, followed by ACL SAVE, or by CONFIG REWRITE if there is no ACL file: ACL SETUSER app +set +time',
       );
       expect(missingAfter(key, ['get', 'set'])).to.equal(
-        "the ACL user lacks ~app:*; run this command, followed by ACL SAVE (or CONFIG REWRITE if there is no ACL file): ACL SETUSER app '~app:*'",
+        "the ACL user lacks ~app:*; run this command, followed by ACL SAVE, or by CONFIG REWRITE if there is no ACL file: ACL SETUSER app '~app:*'",
       );
       expect(missingAfter(key, ['hset'])).to.equal(
-        `the ACL user lacks ~${GUARD_KEY}; run this command, followed by ACL SAVE (or CONFIG REWRITE if there is no ACL file): ACL SETUSER app '~${GUARD_KEY}'`,
+        `the ACL user lacks ~${GUARD_KEY}; run this command, followed by ACL SAVE, or by CONFIG REWRITE if there is no ACL file: ACL SETUSER app '~${GUARD_KEY}'`,
       );
     });
 
     it(`include no key pattern if there is no key prefix, on ${servers}`, () => {
       expect(missingAfter(key, ['get', 'set'], '')).to.equal(null);
       expect(missingAfter(command, ['set'], '')).to.equal(
-        'the ACL user lacks +set; run this command, followed by ACL SAVE (or CONFIG REWRITE if there is no ACL file): ACL SETUSER app +set',
+        'the ACL user lacks +set; run this command, followed by ACL SAVE, or by CONFIG REWRITE if there is no ACL file: ACL SETUSER app +set',
       );
       expect(missingAfter(key, ['hset'], '')).to.include(`~${GUARD_KEY}`);
     });
