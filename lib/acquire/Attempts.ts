@@ -31,6 +31,8 @@ type Orphans = readonly (readonly OrphanedLock[])[];
 export class Attempts {
   /** The number of attempts so far. */
   count = 0;
+  /** How long the latest failed attempt took. */
+  lastDurationMs = 0;
   readonly #reservations: KeyReservations;
   /** Null unless the lock is a semaphore. */
   readonly #permitPicker: PermitPicker | null;
@@ -87,6 +89,7 @@ export class Attempts {
     if (cancellation.needsDrainCheck) await cancellation.checkDrain();
 
     if (result.kind !== 'granted') {
+      this.lastDurationMs = performance.now() - startedMs;
       this.#onFailed(result);
       cancellation.throwIfCancelled();
       return result;

@@ -168,6 +168,51 @@ describe('RetrySchedule', () => {
     });
   });
 
+  describe('in a wait queue that is moving', () => {
+    const MOVING = { position: 0, hasProgress: true, attemptMs: 150 };
+
+    for (const [title, timeoutMs, retries, hints, dueMs] of [
+      ['skips the retry that would be in flight when a distant waiter is notified', 60_000, undefined, {}, 350],
+      ['skips it too if the wait is unlimited', null, -1, {}, 350],
+      ['skips more retries further back in the queue', 60_000, 50, { position: 20, attemptMs: 10 }, 540],
+      ['skips retries for at most a second', 60_000, 50, { position: 500, attemptMs: 10 }, 980],
+      ['does not skip the attempt at the deadline', 200, undefined, {}, 200],
+      ['skips nothing if the turn is near', 60_000, 50, { position: 20, attemptMs: 1 }, 100],
+      ['skips nothing once the queue has stopped', 60_000, 50, { hasProgress: false }, 100],
+      ['skips nothing if the call will not be notified', 60_000, 50, { position: null }, 100],
+      ['skips nothing with the default wait', null, undefined, {}, 100],
+    ] as const) {
+      it(title, () => {
+        const schedule = scheduleOf(timeoutMs, retries);
+        schedule.scheduleNext({ ...MOVING, ...hints });
+        expect(schedule.nextAttemptMs).to.equal(dueMs);
+      });
+    }
+
+    for (const retries of [1, 2, 3, 4, 10, 50]) {
+      it(`uses up ${retries} retries in the same time as a call that skips none`, () => {
+        const schedule = scheduleOf(60_000, retries);
+        clock.tick(MOVING.attemptMs);
+        while (schedule.scheduleNext({ ...MOVING, position: 5 })) {
+          clock.tick(schedule.nextAttemptMs - performance.now());
+          expect(schedule.consumeRetry()).to.equal(true);
+          clock.tick(MOVING.attemptMs);
+        }
+        expect(performance.now()).to.equal(retries * DELAY_MS + (retries + 1) * MOVING.attemptMs);
+        expect(schedule.canRetry).to.equal(false);
+      });
+    }
+
+    it('lasts for the whole retry window even if jitter shortens the delays', () => {
+      sandbox.stub(Math, 'random').returns(0);
+      const schedule = scheduleOf(60_000, 5, 50);
+      while (schedule.scheduleNext({ ...MOVING, position: 500, attemptMs: 1 })) {
+        clock.tick(schedule.nextAttemptMs - performance.now());
+      }
+      expect(performance.now()).to.equal(5 * DELAY_MS);
+    });
+  });
+
   describe('with release notifications', () => {
     /** Returns the delay after each attempt, in ms, given the call's position in the wait queue at that attempt. */
     function delaysMs(
