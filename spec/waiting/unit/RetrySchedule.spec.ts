@@ -184,10 +184,23 @@ describe('RetrySchedule', () => {
     ] as const) {
       it(title, () => {
         const schedule = scheduleOf(timeoutMs, retries);
+        // It takes two attempts to see that the queue is moving.
+        schedule.scheduleNext({ ...MOVING, ...hints, hasProgress: false });
         schedule.scheduleNext({ ...MOVING, ...hints });
         expect(schedule.nextAttemptMs).to.equal(dueMs);
       });
     }
+
+    it('announces a longer delay to the masters before it skips retries', () => {
+      const schedule = scheduleOf(60_000, 50);
+      const announceAndSchedule = (): readonly number[] => {
+        const { maxDelayMs } = schedule;
+        schedule.scheduleNext({ ...MOVING, position: 5 });
+        return [maxDelayMs, schedule.nextAttemptMs];
+      };
+      expect(announceAndSchedule()).to.eql([200, 100]);
+      expect(announceAndSchedule()).to.eql([1000, 850]);
+    });
 
     for (const retries of [1, 2, 3, 4, 10, 50]) {
       it(`uses up ${retries} retries in the same time as a call that skips none`, () => {
