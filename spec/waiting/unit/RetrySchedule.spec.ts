@@ -207,6 +207,7 @@ describe('RetrySchedule', () => {
         const schedule = scheduleOf(60_000, retries);
         clock.tick(MOVING.attemptMs);
         while (schedule.scheduleNext({ ...MOVING, position: 5 })) {
+          expect(schedule.nextAttemptMs - performance.now()).to.be.at.least(DELAY_MS);
           clock.tick(schedule.nextAttemptMs - performance.now());
           expect(schedule.consumeRetry()).to.equal(true);
           clock.tick(MOVING.attemptMs);
