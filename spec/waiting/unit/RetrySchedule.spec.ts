@@ -221,6 +221,7 @@ describe('RetrySchedule', () => {
       sandbox.stub(Math, 'random').returns(0);
       const schedule = scheduleOf(60_000, 5, 50);
       while (schedule.scheduleNext({ ...MOVING, position: 500, attemptMs: 1 })) {
+        expect(schedule.nextAttemptMs).to.be.above(performance.now());
         clock.tick(schedule.nextAttemptMs - performance.now());
       }
       expect(performance.now()).to.equal(5 * DELAY_MS);
