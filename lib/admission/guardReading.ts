@@ -2,7 +2,8 @@
  * One reading of one master's guard record, and what can be concluded from it. No I/O. `GuardStore` makes the readings,
  * and the rules in `membership.ts` and `admissionRules.ts` work on the views that are derived here.
  */
-import type { Master, RunScript } from '../master/Master';
+import type { Master } from '../master/Master';
+import type { RunScript } from '../master/Script';
 import type { ServerInfo } from '../master/ServerInfo';
 import type { Ballot, GuardState, MembershipEntry } from '../protocol/guardRecord';
 import type { GuardRecord } from '../protocol/guardScripts';
@@ -135,7 +136,7 @@ export function minTenureMs({ guardState, ageTracker }: GuardReading, { id, pref
 }
 
 /** Redis reports its uptime as a difference of whole seconds, which can be up to a second too high. */
-function minUptimeMs({ server, connectedAtMs }: GuardReading): number {
+export function minUptimeMs({ server, connectedAtMs }: AdmissionContext): number {
   return 1000 * ((server.uptimeS ?? 0) - 1) + performance.now() - connectedAtMs;
 }
 

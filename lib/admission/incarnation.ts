@@ -13,16 +13,42 @@ import { isDurable, type ServerInfo } from '../master/ServerInfo';
 import { INCARNATION_LENGTH } from '../storage/constants';
 import { EMPTY_GUARD_STATE, type GuardState, type MembershipEntry, UNKNOWN_AGE } from '../protocol/guardRecord';
 import type { GuardRecord } from '../protocol/guardScripts';
-import { hasExpiredByMasterClock } from './guardReading';
+import { type AdmissionContext, hasExpiredByMasterClock, minUptimeMs } from './guardReading';
 
 /**
  * Whether the guard state was written since the server's last restart and promotion. The run id alone is not enough: a
  * server can become a replica, receive an older copy of its data, and be promoted again without restarting.
+ *
+ * A process that cannot see restarts accepts any run id. Its substitute differs from the real id that a process with
+ * INFO stores, and if that counted as a restart, the two would quarantine healthy masters in turn.
  */
-export function isCurrentIncarnation(state: GuardState, server: Pick<ServerInfo, 'runId' | 'promotedFrom'>): boolean {
+export function isCurrentIncarnation(state: GuardState, server: ServerInfo): boolean {
   // Redis forgets its previous replication id after `repl-backlog-ttl` without a replica. That is not a new promotion.
   const hasNoNewPromotion = server.promotedFrom === '' || server.promotedFrom === state.promotedFrom;
-  return state.runId === server.runId && hasNoNewPromotion;
+  return (state.runId === server.runId || !server.showsRestarts) && hasNoNewPromotion;
+}
+
+/**
+ * Takes over an incarnation that was started by a process that cannot see restarts, by giving it this server's run id.
+ * That process would have overlooked a restart from a snapshot or a promotion, so we must rule both out.
+ *
+ * @returns null if the state has another kind of run id, or if the server may have lost data during the incarnation
+ */
+export function takeOverIncarnation(record: GuardRecord, context: AdmissionContext): GuardState | null {
+  const { state, undatedRunId, time } = record;
+  const { server } = context;
+  if (state?.runId !== undatedRunId || state.startedAtMs === undefined) return null;
+  // A promoted replica has a long uptime too, and Redis does not say when it was promoted.
+  if (server.promotedFrom !== '') return null;
+
+  // Redis dates its start only to the second, and running processes start an incarnation within that second. In that
+  // case, the state could also be one that was saved just before a restart, unless the server has loaded no snapshot.
+  // An append-only file loses writes only if the machine goes down, and no machine is back within a second.
+  const intactSinceMs =
+    server.startedAtS === null
+      ? time.clockMs - minUptimeMs(context)
+      : 1000 * (server.startedAtS + (server.mayHaveLoadedSnapshot ? 1 : 0));
+  return state.startedAtMs >= intactSinceMs ? { ...state, ...identityOf(server) } : null;
 }
 
 /** The guard state for a master that has no guard record at all. */

@@ -70,3 +70,6 @@ export function untagMessage(hashTag: string, message: string): string | null {
 export function escapeGlob(text: string): string {
   return text.replace(/[\\*?[\]]/g, '\\$&');
 }
+
+/** Runs a script whatever the master's state, and without an admission proof. The admission itself needs this. */
+export type RunScript = (script: Script, keys: readonly string[], args: readonly ScriptArgument[]) => Promise<unknown>;

@@ -28,7 +28,9 @@ export class ServerIdentities {
     const identity = serverKeyOf(master, server);
     const existing = this.#connectedMasters.get(identity);
     if (existing !== undefined) {
-      const message = `is the same server as ${existing.label}; list each server only once`;
+      // A substitute run id is stored with the data, so a replica or a restored backup has the same one.
+      const orCopy = server.showsRestarts ? '' : ', or has a copy of its data';
+      const message = `is the same server as ${existing.label}${orCopy}; list each server only once`;
       throw new MasterError(master.address, 'duplicate', message);
     }
     this.#connectedMasters.set(identity, master);

@@ -4,6 +4,7 @@ import { CONNECTION_MUTANTS } from './lists/connections';
 import { FENCING_MUTANTS } from './lists/fencing';
 import { JOB_MUTANTS } from './lists/jobs';
 import { MEMBERSHIP_MUTANTS } from './lists/memberships';
+import { RIGHTS_MUTANTS } from './lists/rights';
 import { ROUND_MUTANTS } from './lists/rounds';
 import type { Mutant } from './Mutant';
 
@@ -12,6 +13,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FENCING_MUTANTS,
   ...JOB_MUTANTS,
   ...ADMISSION_MUTANTS,
+  ...RIGHTS_MUTANTS,
   ...MEMBERSHIP_MUTANTS,
   ...CONNECTION_MUTANTS,
   ...CALL_MUTANTS,

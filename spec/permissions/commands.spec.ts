@@ -1,8 +1,12 @@
 import { expect } from 'chai';
 import { ConfigException, ConnectionException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../lib';
-import { ASSIGN_RUN_ID } from '../../lib/master/connection/Handshake';
+import type { RunScript } from '../../lib/master/Script';
+import { parseServerInfo, type ServerInfo } from '../../lib/master/ServerInfo';
+import { ASSIGN_RUN_ID, withSubstituteRunId } from '../../lib/master/substituteRunId';
+import { readGuardRecord } from '../../lib/protocol/guardScripts';
 import { GUARD_KEY } from '../../lib/storage/constants';
+import { ownMembership } from '../support/guardStates';
 import { addressesOf, collectWarnings, FAILING_OPEN, LONG, thrownBy, useLocks } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
 import { useSlowRecoveries } from '../support/slowRecoveries';
@@ -92,6 +96,20 @@ describe('A server without one of the Redis commands', () => {
       expect(await assignRunId('two', 100)).to.equal('one');
       expect(await assignRunId('three', 10)).to.equal('three');
       expect(await assignRunId('four', 10)).to.equal('three');
+      expect(await assignRunId('without INFO', -1)).to.equal('three');
+      expect(await server.command('HEXISTS', GUARD_KEY, 'undated')).to.equal(0);
+    });
+
+    it('remembers the identity from a process without INFO when one with INFO replaces it', async () => {
+      const server = await without();
+      const run: RunScript = ({ source }, keys, args) => server.command('EVAL', source, keys.length, ...keys, ...args);
+      const identify = (info: string | null): Promise<ServerInfo> =>
+        withSubstituteRunId(parseServerInfo(info, 1, null), 'A', run);
+      const [undated, dated] = [await identify(null), await identify('uptime_in_seconds:100')];
+
+      expect([undated.showsRestarts, dated.showsRestarts]).to.eql([false, true]);
+      expect(dated.runId).not.to.equal(undated.runId);
+      expect((await readGuardRecord('A', run, ownMembership('AB'), dated)).undatedRunId).to.equal(undated.runId);
     });
   });
 });

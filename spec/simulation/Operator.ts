@@ -3,7 +3,7 @@ import type { Client } from './Client';
 import { RolloutLock } from './RolloutLock';
 import { exit } from './runJob';
 import { type Application, FIRST_EXTRA, PLAIN } from './schedule/Application';
-import type { OperatorStep, Rollout, RollingRestart, Workload } from './schedule/procedures';
+import type { OperatorStep, RightChange, Rollout, RollingRestart, StatusCheck, Workload } from './schedule/procedures';
 import { GUARD_MS } from './schedule/Schedule';
 import type { SimulatedSystem } from './SimulatedSystem';
 
@@ -23,19 +23,33 @@ export class Operator {
   constructor(private readonly system: SimulatedSystem) {}
 
   run(step: OperatorStep): void {
+    if (step.kind === 'status') return this.#checkStatus(step);
+    if (step.kind === 'set-right') return this.#setRight(step);
     this.system.checker.conditions.isFaultFree = false;
     if (step.kind === 'workload') return this.#runWorkload(step);
     if (step.kind === 'rolling-restart') return this.#restartInTurn(step);
     this.#rollOut(step);
   }
 
-  #restartInTurn({ data }: RollingRestart): void {
+  #checkStatus({ application }: StatusCheck): void {
+    if (this.#runStatus(this.system.application(application))) return;
+    this.system.checker.violations.add('unavailable', 'a status check finds that a healthy master cannot vote');
+  }
+
+  #setRight({ client, right, isGranted }: RightChange): void {
+    const { clients, rights } = this.system;
+    const user = clients[client % clients.length]?.application.user;
+    if (user !== undefined) rights.set(user.name, right, isGranted);
+  }
+
+  #restartInTurn({ data, statusDelayMs = 0 }: RollingRestart): void {
     const { system } = this;
     this.#awaitAllReady();
     for (const number of system.mainMembership) {
       system.servers.at(number).crash();
       system.advance(RESTART_MS);
       system.servers.at(number).start(data);
+      if (statusDelayMs > 0) system.advance(statusDelayMs);
       this.#awaitAllReady();
     }
   }

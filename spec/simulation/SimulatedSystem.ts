@@ -12,6 +12,7 @@ import { canAdopt, FIRST_EXTRA, GUEST, PLAIN, type Application } from './schedul
 import { GUARD_MS, type Schedule } from './schedule/Schedule';
 import { MasterSet, type MasterHandle } from './server/MasterSet';
 import { membershipIdsOf } from './server/guardState';
+import { Rights } from './server/Rights';
 import { parseMasterNumber, Servers } from './server/Servers';
 import { SimulatedServer } from './server/SimulatedServer';
 import type { Voter } from './server/Voter';
@@ -20,6 +21,7 @@ import type { Voter } from './server/Voter';
 export class SimulatedSystem {
   readonly environment: Environment;
   readonly servers: Servers;
+  readonly rights = new Rights();
   /** Null if each master is a standalone server. */
   readonly cluster: Cluster | null;
   /** The numbers of the masters in the main membership, which applications use unless they name their own. */
@@ -51,6 +53,7 @@ export class SimulatedSystem {
       server.mayRecover = parseMasterNumber(name) >= FIRST_EXTRA;
       server.hasReplica = schedule.lacksReplicas !== true;
       server.hasAppendOnlyFile = schedule.hasAppendOnlyFiles === true;
+      server.rights = this.rights;
       server.cacheKeys = schedule.cacheKeys ?? 0;
       server.changeClock(regions?.masterClocksMs[parseMasterNumber(name)] ?? 0);
       return server;
@@ -205,9 +208,10 @@ export class SimulatedSystem {
 
   /** The connection settings of an application. */
   #connectionsOf(application: Application): object {
-    const { keyPrefix, hasRestrictedUser, alias } = application;
+    const { keyPrefix, hasRestrictedUser, user, alias } = application;
     // A restricted ACL user is named after the key prefix that it may access.
-    const credentials = hasRestrictedUser ? { username: keyPrefix, password: 'secret' } : {};
+    const username = hasRestrictedUser ? keyPrefix : user?.name;
+    const credentials = username === undefined ? {} : { username, password: 'secret' };
     if (this.cluster !== null) {
       // Processes may be configured with different nodes of the same cluster, including a replica.
       return { connection: { cluster: alias === 'm' ? 'm0:6379,m1:6379' : 'm5:6379,m1:6379', ...credentials } };
@@ -217,7 +221,8 @@ export class SimulatedSystem {
   }
 
   #createClient(machine: Machine, name: string, application: Application, masters: MasterSet): Client {
-    const { keyPrefix } = application;
+    const { keyPrefix, user } = application;
+    if (user !== undefined) this.rights.add(user, keyPrefix);
     const { regions } = this.schedule;
     const options = {
       restart_guard: this.fault.restartGuardMs ?? GUARD_MS,

@@ -96,6 +96,8 @@ export class StepRunner {
       case 'rollout':
       case 'rolling-restart':
       case 'workload':
+      case 'status':
+      case 'set-right':
         return this.#operator.run(step);
       case 'fail-over':
       case 'lag':

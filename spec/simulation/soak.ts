@@ -6,7 +6,7 @@ import { MIX_NAMES, type Mix } from './schedule/randomSchedules';
 
 /** The command `npm run soak`: it runs the simulation with many seeds, in several processes. */
 
-const HELP = `npm run soak -- [--seeds N] [--from SEED] [--jobs N] [--mix NAME | --mixes | --fault NUMBER | --faults]
+const HELP = `npm run soak -- [--seeds N] [--from SEED] [--jobs N] [--mix NAME] [--mixes | --fault NUMBER | --faults]
 
 Simulates the library under random faults, and prints each violation with a short schedule that reproduces it.
 
@@ -17,7 +17,7 @@ Simulates the library under random faults, and prints each violation with a shor
 ${MIX_NAMES.map((name) => `              ${name}`).join('\n')}
   --mixes   runs every mix in one process, and counts the violations in each
   --faults  runs each deliberate fault with its own schedule, and counts the seeds that expose it
-  --fault   injects one deliberate fault, and searches for the first random schedule that exposes it:
+  --fault   injects one deliberate fault, and searches for the first schedule of the mix that exposes it:
 ${DELIBERATE_FAULTS.map(({ name }, number) => `              ${String(number).padStart(2)}  ${name}`).join('\n')}
   --help    prints this text
 `;
@@ -37,7 +37,7 @@ async function main(): Promise<number> {
   }
   if (mixes) return countViolations(from, seeds);
   if (faults) return countFaults(from, seeds);
-  return fault === undefined ? search(from, seeds, jobs, mix) : findFault(fault, from, seeds);
+  return fault === undefined ? search(from, seeds, jobs, mix) : findFault(fault, from, seeds, mix);
 }
 
 /** Parses the command line. If it is invalid, prints the reason and the help, and returns null. */
@@ -138,9 +138,9 @@ async function countViolations(from: number, seeds: number): Promise<number> {
   return exitCode === 0 && violations === 0 ? 0 : 1;
 }
 
-async function findFault(fault: string, from: number, seeds: number): Promise<number> {
+async function findFault(fault: string, from: number, seeds: number, mix: Mix): Promise<number> {
   let isFound = false;
-  const exitCode = await runWorker(['find-fault', fault, String(from), String(seeds)], (message) => {
+  const exitCode = await runWorker(['find-fault', fault, String(from), String(seeds), mix], (message) => {
     if (message.kind !== 'fault') return;
     isFound = message.violation !== null;
     const result = isFound ? `found by seed ${message.seed}, ${message.violation}` : 'not found';

@@ -19,7 +19,7 @@ import { topicsOf } from './schedule/topics';
  * - `exemptions`: runs the schedules on both sides of each exemption for a known issue
  * - `faults`: finds a seed that exposes each deliberate fault, and reruns that schedule without the fault
  * - `count-faults FROM COUNT`: counts the seeds with which each deliberate fault's own schedule exposes it
- * - `find-fault NUMBER FROM COUNT`: searches for the first random schedule that exposes this deliberate fault
+ * - `find-fault NUMBER FROM COUNT MIX`: searches for the first random schedule that exposes this deliberate fault
  */
 function main([task = '', ...args]: readonly string[]): void {
   const [first = 0, second = 0, third = 0] = args.map(Number);
@@ -40,7 +40,7 @@ function main([task = '', ...args]: readonly string[]): void {
     case 'count-faults':
       return countFaults(first, second);
     case 'find-fault':
-      return findFault(first, second, third);
+      return findFault(first, second, third, args[3] as Mix);
     default:
       throw new Error(`there is no task ${task}`);
   }
@@ -109,10 +109,10 @@ function countFaults(from: number, count: number): void {
   }
 }
 
-function findFault(number: number, from: number, count: number): void {
+function findFault(number: number, from: number, count: number, mix: Mix): void {
   const fault = DELIBERATE_FAULTS[number];
   if (fault === undefined) throw new Error(`there is no deliberate fault ${number}`);
-  findFirstSeed(fault, from, count, (seed) => randomSchedule(seed, 'one application'));
+  findFirstSeed(fault, from, count, (seed) => randomSchedule(seed, mix));
 }
 
 /** Reports and returns the first seed that exposes the fault, or the last seed if none does. */

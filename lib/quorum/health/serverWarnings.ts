@@ -45,23 +45,33 @@ export function warnAboutServer(
     );
   }
   if (durable && !isDurable(server)) {
-    const reason = server.hasAppendOnlyFile
-      ? 'it is replicated, and a failover can lose writes. Remove the option'
-      : 'appendonly is off. Remove the option, or set appendonly yes and appendfsync always. ' +
-        'Use CONFIG SET before you save these settings, because turning appendonly on by a restart loses the data';
-    warn(`options.durable is ignored for Redis master ${label}, because ${reason}`, `durability ${runId}`);
+    warn(
+      `options.durable is ignored for Redis master ${label}, because ${whyNotDurable(server)}`,
+      `durability ${runId}`,
+    );
   }
-  if (endpoint.target.kind === 'sentinel' && !server.hasMinReplicas) {
+  if (endpoint.target.kind === 'sentinel' && server.hasMinReplicas !== true) {
     // With one replica, or with a value of 2, the promoted server would reject writes after a failover.
     const remedy =
       'To limit this, run two replicas, and then set min-replicas-to-write 1 and min-replicas-max-lag 1 on every server';
-    warn(
-      `Redis master ${label} would keep granting locks if it were cut off from its Sentinels and replaced. ${remedy}`,
-    );
+    const subject =
+      server.hasMinReplicas === null
+        ? `The replication settings of Redis master ${label} cannot be read with INFO. Without min-replicas-to-write, it`
+        : `Redis master ${label}`;
+    warn(`${subject} would keep granting locks if it were cut off from its Sentinels and replaced. ${remedy}`);
   }
   if (hashTagOf(endpoint) !== '' && mastersOnServer.length > Math.max(1, toleratedFailures)) {
     warn(sharedPrimaryWarning(mastersOnServer), `shared ${runId} ${mastersOnServer.length}`);
   }
+}
+
+function whyNotDurable({ hasAppendOnlyFile, allowsInfo }: ServerInfo): string {
+  if (!allowsInfo) return 'this process cannot check its persistence without INFO. Allow that command if you can';
+  if (hasAppendOnlyFile === null) return 'the server does not report whether appendonly is on. Remove the option';
+  return hasAppendOnlyFile
+    ? 'it is replicated, and a failover can lose writes. Remove the option'
+    : 'appendonly is off. Remove the option, or set appendonly yes and appendfsync always. ' +
+        'Use CONFIG SET before you save these settings, because turning appendonly on by a restart loses the data';
 }
 
 /** Voting slots that share a primary lose their data together, which leaves too few sources to restore their locks. */

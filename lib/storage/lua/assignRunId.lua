@@ -5,8 +5,9 @@
   start time means that the server has restarted, or has a copy of another server's data. Setting the server's clock has
   the same effect, which is safe: the master only loses its vote for a while.
 
-  If the uptime is unknown too, as when INFO is denied, the id lasts as long as the guard record. Clients then notice an
-  empty restart, but not a restart from an old snapshot. The handshake warns if INFO is denied.
+  A client that does not know the uptime, as when INFO is denied, accepts any stored id. If it replaced the id, the
+  other clients would take that for a restart. If there is none, it stores an undated id, whose start time is 0. Such a
+  client notices an empty restart, but not a restart from an old snapshot. The handshake warns if INFO is denied.
 
   KEYS[1]  the guard record
 
@@ -25,8 +26,11 @@ if uptimeSeconds ~= '-1' then startedSeconds = tonumber(redis.call('time')[1]) -
 local storedId, storedStart, format = unpack(redis.call('hmget', guardKey, 'name', 'started', 'format'))
 -- A newer release may use these fields differently.
 if format and format ~= GUARD_FORMAT then return newId end
+if storedId and uptimeSeconds == '-1' then return storedId end
 local isSameRun = storedId and math.abs(tonumber(storedStart) - startedSeconds) <= START_TIME_TOLERANCE_SECONDS
 if isSameRun then return storedId end
 
+-- The guard state may still have the undated id. Clients must recognize it there, or they would conclude a restart.
+if storedId and storedStart == '0' then redis.call('hset', guardKey, 'undated', storedId) end
 redis.call('hset', guardKey, 'name', newId, 'started', string.format('%.0f', startedSeconds))
 return newId

@@ -9,7 +9,7 @@
 
   ARGV[1]   the field of the membership in the guard record
   ARGV[2]   the incarnation for which the locks are copied
-  ARGV[3]   the caller's copy claim
+  ARGV[3]   the caller's copy claim, or only the id of its process to give the claim up
   ARGV[4]   another process's claim that the caller may replace; empty for none
   ARGV[5..] key, token and TTL in ms of each lock. The tokens of one key should be adjacent.
 
@@ -37,7 +37,7 @@ if incarnation ~= expectedIncarnation or isAdmitted then return { 'changed' } en
 local isClaimable = not claim or claim == '' or claim == replaceableClaim
   or string.sub(claim, 1, CLAIM_OWNER_LENGTH) == string.sub(ownClaim, 1, CLAIM_OWNER_LENGTH)
 if not isClaimable then return { 'claimed' } end
-redis.call('hset', guardKey, claimField, ownClaim)
+redis.call('hset', guardKey, claimField, #ownClaim > CLAIM_OWNER_LENGTH and ownClaim or '')
 
 -- Merges copies, each { token, ttlMs }, into a key. Returns the reply that ends the script, or nil.
 local function mergeIntoKey(key, copies)

@@ -85,7 +85,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a restart with data keeps the incarnation',
     file: 'lib/admission/incarnation.ts',
-    text: 'state.runId === server.runId && ',
+    text: '(state.runId === server.runId || !server.showsRestarts) && ',
     replacement: '',
     spec: 'spec/recovery/unit/guardFacts.spec.ts',
     title: 'that ends with a restart',
@@ -269,7 +269,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a failed copy ends the quarantine',
     file: 'lib/admission/Recovery.ts',
-    text: 'if (remaining.quarantineMs <= 0) return',
+    text: 'if (isQuarantineOver) return',
     replacement: 'if (true) return',
     spec: 'spec/recovery/unit/Recovery.spec.ts',
     title: 'does not end early if the copy fails',

@@ -101,7 +101,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a quarantine ends although its copy was interrupted',
     file: 'lib/admission/Recovery.ts',
-    text: 'results.includes(false) || ',
+    text: ' || results.includes(false)',
     replacement: '',
     spec: 'spec/recovery/unit/steps.spec.ts',
     title: 'if the copy of the run markers is interrupted',

@@ -2,7 +2,8 @@ import { expect } from 'chai';
 import { GuardStore } from '../../../lib/admission/GuardStore';
 import { hostTimestamp } from '../../../lib/admission/hostClock';
 import { LockCopier } from '../../../lib/admission/LockCopier';
-import type { Master, RunScript } from '../../../lib/master/Master';
+import type { Master } from '../../../lib/master/Master';
+import type { RunScript } from '../../../lib/master/Script';
 import { GUARD_KEY } from '../../../lib/storage/constants';
 import { decodeClaim, encodeClaim, encodeGuardState } from '../../../lib/protocol/guardRecord';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
@@ -55,7 +56,7 @@ describe('The copy claim', () => {
     const reading = await store.refresh(target.connect());
     expect(copier.triedByOthersForMs(reading)).to.equal(CLOCK_MS / 2);
 
-    await copier.copy({ ...reading, runScript: storeClaimOn(target) }, store.copyScope, []);
+    await copier.copy({ ...reading, runScript: storeClaimOn(target) }, store.copyScopeFor(reading), []);
 
     expect(copier.triedByOthersForMs(await store.refresh(target.connect()))).to.equal(0);
   });
@@ -66,7 +67,11 @@ describe('The copy claim', () => {
       const store = new GuardStore(ownMembership('AB'), [target] as unknown as Master[], false);
       target.stateText = encodeGuardState(buildGuardState());
       const reading = await store.refresh(target.connect());
-      await new LockCopier().copy({ ...reading, runScript: storeClaimOn(target) }, { ...store.copyScope, isTrial }, []);
+      await new LockCopier().copy(
+        { ...reading, runScript: storeClaimOn(target) },
+        { ...store.copyScopeFor(reading), isTrial },
+        [],
+      );
 
       const { firstTriedAtMs } = decodeClaim(target.claim ?? '') ?? expect.fail('there is no claim');
       expect(firstTriedAtMs === undefined).to.equal(isTrial);

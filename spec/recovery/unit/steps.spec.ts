@@ -378,7 +378,7 @@ describe('A recovery', () => {
       ['a command', new MasterError('B', 'no-permission', 'SCAN is denied'), false],
     ] as const) {
       it(`warns of an incomplete copy, and advises a key_prefix only for a key, if the ACL denies ${cause}`, async () => {
-        store.limitCopiesToPrefix();
+        store.limitCopiesToPrefix(a.connect(), 'B');
         copy.rejects(error);
         await step();
 

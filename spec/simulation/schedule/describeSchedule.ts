@@ -32,13 +32,15 @@ function describeApplication({
   alias,
   masters,
   hasRestrictedUser,
+  user,
   isEarlyFormat2,
 }: Application): string {
   const membership =
     masters === null ? `the main membership as ${alias}0, ...` : masters.map((number) => alias + number).join(', ');
-  const user = hasRestrictedUser ? ', with an ACL user for these keys only' : '';
+  const name = user === undefined ? '' : `, as the ACL user ${user.name}`;
+  const restriction = hasRestrictedUser ? ', with an ACL user for these keys only' : '';
   const version = isEarlyFormat2 === true ? ', running early format 2' : '';
-  return `on ${membership}; key_prefix '${keyPrefix}', keys '${keyHead}...'${user}${version}`;
+  return `on ${membership}; key_prefix '${keyPrefix}', keys '${keyHead}...'${name}${restriction}${version}`;
 }
 
 function describeStep(step: Step, { masters, clients, applications = [] }: Schedule): string {

@@ -184,7 +184,7 @@ const idleJobs: readonly Weighted[] = [
 ];
 
 /** Schedules in which these events occur between a grant and the attempts of other applications. */
-function visits(events: readonly Weighted[], applications: readonly Application[]): fc.Arbitrary<Schedule> {
+export function visits(events: readonly Weighted[], applications: readonly Application[]): fc.Arbitrary<Schedule> {
   const upToThree = { maxLength: 3, size: 'max' } as const;
   const round = fc.tuple(hold, fc.array(timed(events), { ...upToThree, maxLength: 2 }), fc.array(visit, upToThree));
   const rounds = fc.array(round, upToThree).map((parts) => parts.flat(3));

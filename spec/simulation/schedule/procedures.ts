@@ -1,4 +1,5 @@
 import fc from 'fast-check';
+import type { Right } from '../server/Rights';
 import { GUARD_MS, type LeaseRequest, type Schedule, type Step } from './Schedule';
 import { master, step } from './steps';
 
@@ -7,7 +8,21 @@ import { master, step } from './steps';
  * because a master that has missed its copy does harm only when a second one has missed it too. `Operator` runs the steps.
  */
 
-export type OperatorStep = Rollout | RollingRestart | Workload;
+export type OperatorStep = Rollout | RollingRestart | Workload | StatusCheck | RightChange;
+
+/** One run of `redlock status --all` with the ACL user of an application. The masters are healthy, so it must succeed. */
+export interface StatusCheck {
+  readonly kind: 'status';
+  readonly application: number;
+}
+
+/** `ACL SETUSER` on all masters, for the user of a client. */
+export interface RightChange {
+  readonly kind: 'set-right';
+  readonly client: number;
+  readonly right: Right;
+  readonly isGranted: boolean;
+}
 
 /** The procedure to add, remove or replace one master. */
 export interface Rollout {
@@ -33,6 +48,8 @@ export type LockInRollout = Pick<LeaseRequest, 'keys' | 'lockKind'>;
 export interface RollingRestart {
   readonly kind: 'rolling-restart';
   readonly data: 'kept' | 'lost';
+  /** The time between each restart and the first status check, in which the services reconnect. Default 0. */
+  readonly statusDelayMs?: number;
 }
 
 /** A host tries all daily jobs again. None of their periods ends within a schedule. */

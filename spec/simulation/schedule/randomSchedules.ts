@@ -7,6 +7,7 @@ import { procedures, roundTrips } from './procedures';
 import { queues } from './queues';
 import { recipes } from './recipes';
 import { regions } from './regions';
+import { differingRights, rightsAndProcedures } from './rights';
 import { rollingCuts } from './rollingCuts';
 import type { Schedule } from './Schedule';
 import { shortProcesses } from './shortProcesses';
@@ -108,6 +109,8 @@ const MIXES = {
   stalls,
   'moved names': movedNames,
   'busy cluster': busyCluster,
+  'differing rights': differingRights,
+  'rights and procedures': rightsAndProcedures,
 };
 
 export type Mix = keyof typeof MIXES;

@@ -4,18 +4,18 @@ import type { SimulatedServer } from './SimulatedServer';
 /** The replies to INFO and CLIENT INFO, in the format of Redis 7. */
 
 /** The reply to INFO, with the fields that the library may read. */
-export function infoOf(
-  { name, runId, history, follower, hasReplica, hasAppendOnlyFile, node, keyspace, cacheKeys }: SimulatedServer,
-  isReplica: boolean,
-  uptimeMs: number,
-): string {
+export function infoOf(server: SimulatedServer, isReplica: boolean): string {
+  const { name, runId, history, follower, hasReplica, hasAppendOnlyFile, node, keyspace, cacheKeys } = server;
+  const clockMs = server.clockMs();
   const keyCount = keyspace.keys().length + cacheKeys;
   const fields = {
     redis_mode: node === null ? 'standalone' : 'cluster',
     ...(node !== null && { cluster_enabled: 1 }),
     run_id: runId,
     tcp_port: addressOf(name).port,
-    uptime_in_seconds: Math.floor(uptimeMs / 1000),
+    server_time_usec: Math.floor(clockMs * 1000),
+    uptime_in_seconds: Math.floor(clockMs / 1000) - Math.floor(server.startClockMs / 1000),
+    rdb_last_load_keys_loaded: Number(server.hasLoadedSnapshot),
     maxmemory_policy: 'noeviction',
     aof_enabled: Number(hasAppendOnlyFile),
     role: isReplica || (node !== null && node.self.follows !== null) ? 'slave' : 'master',

@@ -29,7 +29,7 @@ export function runScript(
     if (reply instanceof LuaTable && reply.get('err') !== undefined) throw new LuaError(reply);
     return [reply];
   };
-  // Simulated ACL users may run every command, and a script's own keys were checked before it started.
+  // Simulated ACL users may run every command that is checked this way, and a script's own keys were checked before it started.
   const redis = new Library({ call, pcall, replicate_commands: () => [true], acl_check_cmd: () => [true] });
   try {
     const [value] = compile(source)(redis, new LuaTable([...keys]), new LuaTable([...args]));

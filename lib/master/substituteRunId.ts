@@ -1,0 +1,16 @@
+/** Provides a run id for a server that does not report one. `storage/lua/assignRunId.lua` explains how. */
+
+import { randomUUID } from 'node:crypto';
+import { GUARD_KEY } from '../storage/constants';
+import { LUA } from '../storage/scripts.generated';
+import { unexpectedReplyError } from './replies';
+import { defineScript, type RunScript, type Script } from './Script';
+import type { ServerInfo } from './ServerInfo';
+
+export const ASSIGN_RUN_ID: Script = defineScript(LUA.assignRunId);
+
+export async function withSubstituteRunId(server: ServerInfo, address: string, run: RunScript): Promise<ServerInfo> {
+  const runId = await run(ASSIGN_RUN_ID, [GUARD_KEY], [randomUUID().replaceAll('-', ''), server.uptimeS ?? -1]);
+  if (typeof runId !== 'string' || !/^\w+$/.test(runId)) throw unexpectedReplyError(address, runId);
+  return { ...server, runId };
+}
