@@ -136,6 +136,7 @@ describe('A process with fewer rights', () => {
       const shop = await openShop();
       for (const server of [a, b]) await restartAndAwait(server, shop, GUARD_MS + SETTLING_MS);
       expect([a, b].map(isClaimed)).to.eql([false, false]);
+      expect(warnings.filter((text) => text.includes('lacks the run markers of other prefixes'))).to.have.length(2);
 
       const admin = await masters.open();
       await masters.advanceUntil(() => isReady(admin));
@@ -175,6 +176,7 @@ describe('A process with fewer rights', () => {
 
       expect(statesOf(shop)).to.eql(['recovering', 'ready', 'ready']);
       expect(warnings.filter((text) => /may not restore.*options\.key_prefix/.test(text))).to.have.length(1);
+      expect(warnings.join()).not.to.include('will vote');
       expect(accept.callCount).to.equal(1);
       expect(receive.callCount).to.be.below(100);
     });
