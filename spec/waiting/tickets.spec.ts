@@ -72,6 +72,15 @@ describe('The ticket of a waiter', () => {
     });
   }
 
+  it('dates a wait from its start, however long it has lasted', async () => {
+    const master = masters[0] ?? expect.fail('no master');
+    await master.command('SET', 'key', 'token');
+    const beforeMs = Date.now();
+    const waitTime = `${LONG} ${(beforeMs - LONG) * 1000}`;
+    await master.command('EVAL', ACQUIRE_MUTEX.source, 1, 'key', 'other', 1000, '', 'a', waitTime, LONG, '', '');
+    expect((await firstScoreOn(master, QUEUE)) / 1000 + LONG).to.be.within(beforeMs, Date.now() + 501);
+  });
+
   it("follows the host's clock as far as the reading of a master allows", () => {
     const { timeOrigin } = performance;
     const corrections = [0, 200, -200].map((leadMs) => {

@@ -115,6 +115,13 @@ describe('OrphanedLocks', () => {
     expect(tokensOf(orphans)).to.deep.equal(['b', 'c']);
   });
 
+  it('stay due if a known one is also reported as a possible copy', () => {
+    const orphans = new OrphanedLocks();
+    orphans.add(orphan('a'), TTL_MS, true);
+    orphans.add({ ...orphan('a'), isUnlikely: true }, TTL_MS, true);
+    expect(tokensOf(orphans)).to.deep.equal(['a']);
+  });
+
   it('are queued once if several masters report the same possible copy, and again if it is reported later', () => {
     const orphans = new OrphanedLocks();
     const report = (): void => orphans.add({ ...orphan('a'), isUnlikely: true }, TTL_MS, true);
