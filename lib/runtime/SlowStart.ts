@@ -12,7 +12,7 @@ const SLOW_FRACTION = 1 / 4;
 /** Until an overload is seen, a usual reply adds one request for each such part of the fastest one's delay. */
 const MS_PER_EXTRA_REQUEST = 40;
 
-/** How far the fastest reply moves towards each slow one, while batches are at their smallest. */
+/** How far the fastest reply moves towards each slow one, while the limit is at its lowest. */
 const FORGETTING_FRACTION = 1 / 16;
 
 /** The lowest limit is one request for each such part of the round trip, or a distant process would take long to catch up. */
@@ -23,6 +23,8 @@ const MS_PER_REQUEST = 4;
  * timers and other runtimes may lack it.
  */
 export function idleClockMs(): number {
+  // Bun reports a constant idle time once `node:perf_hooks` has been imported, so every delay would measure as zero.
+  if ('Bun' in globalThis) return performance.now();
   return (performance as Partial<typeof performance>).nodeTiming?.idleTime ?? performance.now();
 }
 
@@ -39,6 +41,8 @@ export class SlowStart {
   #limit: number;
   readonly #lowestLimit: number;
   #fastestMs = Infinity;
+  /** The delay that the latest replies have had, and when it was first repeated, on the monotonic clock. */
+  #steady: { readonly delayMs: number; sinceMs?: number } | null = null;
 
   /** @param roundTripMs the part of each reply's delay that is due to the distance, or Infinity if that is unknown */
   constructor(
@@ -57,6 +61,7 @@ export class SlowStart {
   }
 
   onTimedOut(): void {
+    this.#steady = null;
     this.hasSeenOverload ||= this.#fastestMs < Infinity;
     this.#limit = this.#lowestLimit;
   }
@@ -74,10 +79,22 @@ export class SlowStart {
 
   /** A usual delay means nothing for batches, because processes that send one after another keep a queue at the same length. */
   onBatchAnswered(sentIdleMs: number, size: number): void {
+    this.#adjust(this.#delaySince(sentIdleMs), size);
+  }
+
+  /**
+   * Records a reply, and returns for how many timeouts all replies have had about the same delay. The queue of an
+   * overloaded server keeps growing and shrinking, whereas an idle one answers evenly, however slow it is.
+   */
+  measureSteadiness(sentIdleMs: number): number {
     const delayMs = this.#delaySince(sentIdleMs);
-    this.#adjust(delayMs, size);
-    // If the server has become slower since its fastest reply, the limit would otherwise stay at its lowest for good.
-    if (this.#limit === this.#lowestLimit) this.#fastestMs += FORGETTING_FRACTION * (delayMs - this.#fastestMs);
+    if (this.#steady === null || Math.abs(delayMs - this.#steady.delayMs) > FAST_FRACTION * this.timeoutMs) {
+      this.#steady = { delayMs };
+      return 0;
+    }
+    // Two replies can agree by chance, and in a process with few calls they are far apart.
+    this.#steady.sinceMs ??= performance.now();
+    return (performance.now() - this.#steady.sinceMs) / this.timeoutMs;
   }
 
   #delaySince(sentIdleMs: number): number {
@@ -88,6 +105,8 @@ export class SlowStart {
     this.#fastestMs = Math.min(this.#fastestMs, delayMs);
     const change = this.#changeFor(delayMs - this.#fastestMs);
     this.#limit = Math.min(Math.max(this.#limit + weight * change, this.#lowestLimit), this.highestLimit);
+    // If the server has become slower since its fastest reply, the limit would otherwise stay at its lowest for good.
+    if (this.#limit === this.#lowestLimit) this.#fastestMs += FORGETTING_FRACTION * (delayMs - this.#fastestMs);
   }
 
   #changeFor(queuedMs: number): number {

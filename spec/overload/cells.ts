@@ -5,7 +5,9 @@ import { CALLERS, type CallerName } from './callers';
 export type FleetEvent =
   | { readonly kind: 'hang'; readonly ms: number; readonly masters: number }
   /** One master is down and restarts empty, calls arrive at twice the capacity, or one call keeps the popular key. */
-  | { readonly kind: 'stop' | 'spike' | 'slow holder'; readonly ms: number };
+  | { readonly kind: 'stop' | 'spike' | 'slow holder'; readonly ms: number }
+  /** An idle master stalls twice within 2 s, and then every 10 s. */
+  | { readonly kind: 'repeated stall'; readonly ms: number };
 
 export interface Cell {
   readonly masters: number;
@@ -19,7 +21,9 @@ export interface Cell {
     | 'ten contended keys'
     | 'a semaphore'
     | 'one distant master'
-    | 'mostly renewals';
+    | 'mostly renewals'
+    | 'slow replies after each'
+    | 'slow replies throughout';
 }
 
 const LOAD_PERCENTS = [20, 40, 60];
@@ -49,6 +53,14 @@ const VARIANTS: readonly Cell[] = [
   { ...TYPICAL_CELL, variant: 'mostly renewals' },
 ];
 
+const IDLE_CELL: Cell = { ...TYPICAL_CELL, masters: 1, loadPercent: 0, event: { kind: 'repeated stall', ms: 1_200 } };
+
+export const IDLE_CELLS: readonly Cell[] = [
+  IDLE_CELL,
+  { ...IDLE_CELL, variant: 'slow replies after each' },
+  { ...IDLE_CELL, variant: 'slow replies throughout' },
+];
+
 /**
  * @param isWhole false gives each pair of situation and caller only one of the loads. The loads rotate, so that each
  *   situation and each caller still meets all of them
@@ -61,7 +73,7 @@ export function cells(isWhole: boolean): readonly Cell[] {
       ),
     ),
   );
-  return [...combinations, ...VARIANTS];
+  return [...combinations, ...VARIANTS, ...IDLE_CELLS];
 }
 
 /** How soon after the end of the event the calls must succeed again. */

@@ -19,6 +19,7 @@ export interface CellResult {
 }
 
 export function runCell(cell: Cell, seed: number): CellResult {
+  if (cell.event.kind === 'repeated stall') return runIdleCell(cell, seed);
   const { variant } = cell;
   const fleet = new Fleet(seed, cell.masters, CAPACITY);
   if (variant === 'one distant master') fleet.servers.at(-1)?.slowness.begin(150, Infinity);
@@ -38,6 +39,32 @@ export function runCell(cell: Cell, seed: number): CellResult {
   offer(recoveryLimitMs(cell));
   const judged = offer(JUDGED_MS);
   for (let ms = 0; ms < GRACE_MS && !judged.every(({ hasEnded }) => hasEnded); ms += 100) offer(100);
+  return resultOf(fleet, judged);
+}
+
+/** One process makes 20 calls a second on a master with the capacity of a real one. All of its calls are judged. */
+function runIdleCell({ event, caller: callerName, variant }: Cell, seed: number): CellResult {
+  const fleet = new Fleet(seed, 1, 100 * CAPACITY);
+  const [server] = fleet.servers;
+  fleet.addProcess(callerName);
+  fleet.holdLocks(10);
+  let serial = 0;
+  const offer = (forMs: number): readonly Call[] =>
+    fleet.offer(20, forMs, (caller) => caller.run({ keys: [`orders/${(serial += 1)}`], holdMs: 0 }));
+
+  const calls = [2_000, 10_000, 10_000, 10_000, 10_000].flatMap((periodMs, index) => {
+    server?.hang(event.ms);
+    const duringStall = offer(event.ms);
+    // The replies after the first stall are fast, so that the process has seen what the master can do.
+    if (variant !== undefined && index > 0)
+      server?.slowness.begin(150, variant === 'slow replies throughout' ? Infinity : 5_000);
+    return [...duringStall, ...offer(periodMs - event.ms)];
+  });
+  fleet.advance(GRACE_MS);
+  return resultOf(fleet, calls);
+}
+
+function resultOf(fleet: Fleet, judged: readonly Call[]): CellResult {
   const served = judged.filter(({ tookMs }) => tookMs < Infinity);
   // A lock whose renewals have stopped is lost only when its TTL is over.
   fleet.advance(15_000);

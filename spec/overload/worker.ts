@@ -1,11 +1,11 @@
-/** Runs the cells that it is sent, each with three seeds. It needs a process of its own, because it replaces time and sockets. */
+/** Runs the cells that it is sent, each with several seeds. It needs a process of its own, because it replaces time and sockets. */
 
 import { replacePlatform } from '../simulation/replacePlatform';
 import type { Cell } from './cells';
 import { runCell } from './runCell';
 
-/** A cell near the threshold passes with one seed and fails with the next. */
-const SEEDS = [1, 2, 3];
+/** Tune the library on other seeds, with `SEEDS=1,2,3`, or the committed results would flatter it. */
+const SEEDS = (process.env['SEEDS'] ?? '101,102,103').split(',').map(Number);
 
 const { setImmediate: realSetImmediate } = globalThis;
 replacePlatform();

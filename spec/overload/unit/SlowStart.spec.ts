@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { type SinonFakeTimers, useFakeTimers } from 'sinon';
+import { createSandbox, type SinonFakeTimers, useFakeTimers } from 'sinon';
 import { idleClockMs, SlowStart } from '../../../lib/runtime/SlowStart';
 
 describe('SlowStart', () => {
@@ -32,6 +32,19 @@ describe('SlowStart', () => {
     limitsAfter([200], slowStart);
     slowStart.onTimedOut();
     expect(limitsAfter([200, 350], slowStart)).to.deep.equal([2, 1]);
+  });
+
+  it('rises again on a server that has become slower', () => {
+    expect(limitsAfter([1, 150, 150, 150, 150, 150, 150]).at(-1)).to.be.above(1);
+  });
+
+  it('measures delays on Bun, whose idle time is a constant', () => {
+    const sandbox = createSandbox();
+    sandbox.define(globalThis, 'Bun', {});
+    sandbox.stub(globalThis, 'performance').value({ now: () => 42, nodeTiming: { idleTime: 1 } });
+    const idleMs = idleClockMs();
+    sandbox.restore();
+    expect(idleMs).to.equal(42);
   });
 
   it('lets batches grow again on a server that has become slower', () => {

@@ -1,0 +1,20 @@
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { forkTypescript } from '../support/typescript';
+import type { Cell } from './cells';
+import type { CellResult } from './runCell';
+
+/** Returns a function that runs a cell with each seed. Call it in the body of a suite. */
+export function useWorker(): (cell: Cell) => Promise<readonly CellResult[]> {
+  let worker: ChildProcess;
+  before(() => (worker = forkTypescript(join(__dirname, 'worker.ts'), [], { execArgv: ['--max-semi-space-size=64'] })));
+  after(async () => {
+    if (worker.kill()) await once(worker, 'exit');
+  });
+  return async (cell) => {
+    worker.send(cell);
+    const [results] = (await once(worker, 'message')) as [readonly CellResult[]];
+    return results;
+  };
+}
