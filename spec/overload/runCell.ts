@@ -74,6 +74,8 @@ function resultOf(fleet: Fleet, judged: readonly Call[]): CellResult {
 function runEvent({ event }: Cell, fleet: Fleet, offer: (forMs: number, rate?: number) => unknown): void {
   const [first] = fleet.servers;
   switch (event.kind) {
+    case 'repeated stall':
+      throw new Error('this event needs an idle master');
     case 'hang':
       for (const server of fleet.servers.slice(0, event.masters)) server.hang(event.ms);
       offer(event.ms);

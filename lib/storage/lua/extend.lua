@@ -94,7 +94,7 @@ for i = 1, #KEYS do
     -- A master that has reached maxmemory rejects SET but accepts PEXPIRE, so its locks need not be lost. A master that
     -- rejects all writes rejects PEXPIRE too. The key must not expire before its other readers do.
     local minTtlMs = others and previousTtlMs or 0
-    local prolonged = redis.pcall('pexpire', key, math.max(minTtlMs, ttlMs))
+    local prolonged = redis.pcall('pexpire', key, string.format('%.0f', math.max(minTtlMs, ttlMs)))
     if type(prolonged) == 'table' then return rejection end
     -- PEXPIRE is enough only if the value is exactly our token. Otherwise write again, to update our expiry in a list,
     -- or to replace a previous token with which a second process could adopt the lock too. Redis checks maxmemory only

@@ -1,6 +1,6 @@
 /**
  * Redis runs scripts on Lua 5.1, and Dragonfly on Lua 5.4. The other specs see only the first, so this one reads the
- * scripts for the constructs whose meaning differs.
+ * scripts for the constructs whose meaning differs. It also looks for numbers that some releases of Redis garble.
  */
 import { expect } from 'chai';
 import { parse, type Expression, type Node } from 'luaparse';
@@ -45,17 +45,17 @@ function mayBeText(node: Expression, textNames: ReadonlySet<string>): boolean {
 const rangeOf = (node: Node): readonly [number, number] => (node as Node & { range: [number, number] }).range;
 
 /**
- * The variables whose latest assignment before `use` may be text. Scopes are ignored, so that a parameter counts too if
+ * The variables whose latest assignment before `use` is of this kind. Scopes are ignored, so that a parameter counts too if
  * it has the name of the variable that is passed for it.
  */
-function textNamesAt(use: Node, nodes: readonly Node[]): ReadonlySet<string> {
+function namesAt(use: Node, nodes: readonly Node[], isOfKind: typeof mayBeText): ReadonlySet<string> {
   const names = new Set<string>();
   for (const node of nodes) {
     if (node.type !== 'LocalStatement' && node.type !== 'AssignmentStatement') continue;
     if (rangeOf(node)[1] > rangeOf(use)[0]) continue;
     for (const [index, variable] of node.variables.entries()) {
       const value = node.init[index] ?? node.init.at(-1);
-      if (value !== undefined && mayBeText(value, names)) names.add(nameOf(variable));
+      if (value !== undefined && isOfKind(value, names)) names.add(nameOf(variable));
       else names.delete(nameOf(variable));
     }
   }
@@ -87,7 +87,7 @@ function differencesIn(source: string): readonly string[] {
   const roundings = nodes.filter((node) => node.type === 'CallExpression' && nameOf(node.base) === 'math.floor');
   const rounded = new Set(roundings.flatMap(nodesOf));
   return [
-    ...nodes.flatMap(numericOperandsOf).filter((operand) => mayBeText(operand, textNamesAt(operand, nodes))),
+    ...nodes.flatMap(numericOperandsOf).filter((operand) => mayBeText(operand, namesAt(operand, nodes, mayBeText))),
     ...nodes.filter((node) => isMissing(node) || (isFloat(node) && !rounded.has(node))),
   ].map((node) => source.slice(...rangeOf(node)));
 }
@@ -110,6 +110,59 @@ describe('On Lua 5.4', () => {
   ] as const) {
     it(`the check finds the difference in: ${source}`, () => {
       expect(differencesIn(source)).to.eql([difference]);
+    });
+  }
+});
+
+/** Whether the value may be a number of 100000000 or more, or comes from one of these variables. */
+function mayBeLargeNumber(node: Expression, numberNames: ReadonlySet<string>): boolean {
+  const mayBeLarge = (operand: Expression): boolean => mayBeLargeNumber(operand, numberNames);
+  if (node.type === 'NumericLiteral') return node.value >= 1e8;
+  if (node.type === 'BinaryExpression') return '+-*/%^'.includes(node.operator);
+  if (node.type === 'LogicalExpression')
+    return (node.operator === 'or' && mayBeLarge(node.left)) || mayBeLarge(node.right);
+  if (node.type !== 'CallExpression') return numberNames.has(nameOf(node));
+  const [first] = node.arguments;
+  if (nameOf(node.base) === 'math.min')
+    return !node.arguments.some((each) => each.type === 'NumericLiteral' && !mayBeLarge(each));
+  return (
+    /^(tonumber|math\..*|.*(Ms|Micros))$/.test(nameOf(node.base)) ||
+    (first?.type === 'StringLiteral' && first.raw === "'pttl'")
+  );
+}
+
+/**
+ * Scores may have an exponent, and so may the fields of the reader index, which only `tonumber` reads. Ranks and offsets
+ * stay far below the limit.
+ */
+const ACCEPTS_NUMBERS = /^'(zadd|zrange|getrange|setrange)'|^'hset', offsets/;
+
+/** Returns the source of each argument of a command that may be a large number. */
+function largeNumbersIn(source: string): readonly string[] {
+  const nodes = nodesOf(parse(source, { comments: false, ranges: true }));
+  const textOf = (node: Node): string => source.slice(...rangeOf(node));
+  return nodes
+    .flatMap((node) =>
+      node.type === 'CallExpression' && /^(redis\.p?call|updateIndex|addField)$/.test(nameOf(node.base))
+        ? [node.arguments]
+        : [],
+    )
+    .filter((args) => !ACCEPTS_NUMBERS.test(args.map(textOf).join(', ')))
+    .flatMap((args) => args.filter((each) => mayBeLargeNumber(each, namesAt(each, nodes, mayBeLargeNumber))))
+    .map(textOf);
+}
+
+describe('On Redis 7.2.0 to 7.2.4, which pass the Lua number 100000000 to a command as 1e+8,', () => {
+  for (const [name, source] of Object.entries(LUA)) {
+    it(`${name}.lua passes large numbers as text`, () => {
+      expect(largeNumbersIn(source)).to.eql([]);
+    });
+  }
+
+  for (const argument of ['ttlMs', 'math.max(1, ttlMs)', 'ARGV[1] + 1', 'ARGV[2] or ttlMs', 'nowMs()', '100000000']) {
+    it(`the check finds the argument ${argument}`, () => {
+      const source = `local ttlMs = tonumber(ARGV[1]) redis.call('set', KEYS[1], 1, 'PX', ${argument})`;
+      expect(largeNumbersIn(source)).to.eql([argument]);
     });
   }
 });
