@@ -100,7 +100,8 @@ export function checkHandover(context: ContextLike, handedOver: LeaseHandover): 
   const given = handedOver as Partial<LeaseHandover> | null | undefined;
   const { token, formerTokens, longestTtl } = given ?? {};
   if (typeof token !== 'string' || token === '' || !Array.isArray(formerTokens) || !Number.isInteger(longestTtl)) {
-    throw badArgumentError(context, ErrorCode.BAD_KEY, 'lock to adopt', typeof handedOver, 'the result of handOver()');
+    const expected = 'the result of handOver(), after JSON.parse() if it was stored as text';
+    throw badArgumentError(context, ErrorCode.BAD_KEY, 'lock to adopt', typeof handedOver, expected);
   }
   const keys = checkKeys(context, handedOver.keys);
   checkTtl(context, handedOver.ttl);

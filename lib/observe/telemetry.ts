@@ -24,7 +24,7 @@ export interface Telemetry {
   traceWait<T>(wait: TracedWait, acquire: () => T | Promise<T>): Promise<T>;
   /** Must be called in the async context of the call that has acquired the lock. */
   startHold(lease: TracedLease, kind: TracedWait['kind']): void;
-  runHolding<T>(lease: object, work: () => T): T;
+  runHolding<T>(lease: object, work: () => T | Promise<T>): T | Promise<T>;
   /** @param error LOCK_LOST or CLOSED, or null if the holder has ended the lease */
   endHold(lease: object, outcome: Promise<{ readonly kind: string }>, error: Error | null): void;
   record(event: LockEvent): void;
@@ -49,7 +49,7 @@ export function traceWait<T>(wait: TracedWait, acquire: () => T | Promise<T>): T
 }
 
 /** Runs the application's callback under the span of its lease. A nested lease has none, and leaves the span as it is. */
-export function runHolding<T>(lease: object, work: () => T): T {
+export function runHolding<T>(lease: object, work: () => T | Promise<T>): T | Promise<T> {
   const { telemetry } = instrumentation;
   return telemetry === null ? work() : telemetry.runHolding(lease, work);
 }

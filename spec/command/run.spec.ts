@@ -5,7 +5,7 @@ import { expect } from 'chai';
 import { useMasters } from '../support/locks';
 import { removeFolder } from '../support/removeFolder';
 import { PATIENT_MS, until } from '../support/until';
-import { urisOf, useCommand, type Ended } from '../support/command';
+import { REDLOCK, urisOf, useCommand, type Ended } from '../support/command';
 
 const shell = (script: string): readonly string[] => ['--', 'sh', '-c', script];
 
@@ -25,6 +25,15 @@ describe('redlock run', function () {
     expect(ended.code).to.equal(3);
     expect(ended.output).to.match(/^token \d+\n$/);
     expect(ended.errors).to.equal('');
+  });
+
+  it('names the arguments and variables that are not UTF-8, but prints no secret', async () => {
+    const script = 'u=$(printf "\\374"); TOKEN=secret$u exec "$@" run key$u -- true M${u}ller Möller db://a:secret$u@b';
+    const { code, errors } = await start(REDLOCK, undefined, ['sh', '-c', script, 'sh']).ended;
+
+    expect(code).to.equal(0);
+    expect(errors).to.match(/UTF-8.*"key\ufffd".*"M\ufffdller".*TOKEN/);
+    expect(errors).not.to.match(/secret|Möller/);
   });
 
   it('runs commands with the same key one after the other', async () => {

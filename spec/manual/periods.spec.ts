@@ -4,7 +4,10 @@ import { oncePer, RedisLock, resetMemoryLocks } from '../../lib';
 import { pageAt, tableOf } from '../support/pages';
 
 const INTERVAL_MS = 60_000;
-const SHARES: Readonly<Record<string, number>> = { 'Half the interval': 0.5, 'The whole interval': 1 };
+const SHARES: Readonly<Record<string, number>> = {
+  'Half the shortest gap between two runs': 0.5,
+  'The whole interval': 1,
+};
 
 /** When the timers of four hosts first fire, in seconds, for each row of the table. */
 const FIRST_TICKS = [
