@@ -9,7 +9,7 @@ const FAST_FRACTION = 1 / 16;
 /** A reply is slow if it has used up this share of the margin that the fastest one left before the timeout. */
 const SLOW_FRACTION = 1 / 4;
 
-/** Until an overload is seen, a usual reply adds one request for each such part of the fastest one's delay. */
+/** A reply whose delay seems to be the server's own adds one request for each such part of that delay. */
 const MS_PER_EXTRA_REQUEST = 40;
 
 /** How far the fastest reply moves towards each slow one, while the limit is at its lowest. */
@@ -24,7 +24,8 @@ const MS_PER_REQUEST = 4;
  */
 export function idleClockMs(): number {
   // Bun reports a constant idle time once `node:perf_hooks` has been imported, so every delay would measure as zero.
-  if ('Bun' in globalThis) return performance.now();
+  // Its CPU time stands in for the time in which it was busy.
+  if ('Bun' in globalThis) return performance.now() - process.cpuUsage().user / 1000;
   return (performance as Partial<typeof performance>).nodeTiming?.idleTime ?? performance.now();
 }
 
@@ -41,8 +42,8 @@ export class SlowStart {
   #limit: number;
   readonly #lowestLimit: number;
   #fastestMs = Infinity;
-  /** The delay that the latest replies have had, and when it was first repeated, on the monotonic clock. */
-  #steady: { readonly delayMs: number; sinceMs?: number } | null = null;
+  /** The delay that the latest replies have had, and since when, on the monotonic clock. */
+  #steady: { readonly delayMs: number; readonly sinceMs: number; isRepeated: boolean } | null = null;
 
   /** @param roundTripMs the part of each reply's delay that is due to the distance, or Infinity if that is unknown */
   constructor(
@@ -73,7 +74,10 @@ export class SlowStart {
     // A long delay that stays about the same may be that of a slow disk or a longer route, and not of a queue. Callers
     // would wait for seconds if the limit only doubled once for each such delay.
     const isUsual = !this.hasSeenOverload && Math.max(delayMs, this.#fastestMs) <= 2 * shorterMs;
-    if (isUsual) this.#adjust(shorterMs, Math.max(1, shorterMs / MS_PER_EXTRA_REQUEST));
+    // The second stall of an idle server looks like an overload, so a steady delay counts even after one. The overload
+    // is not forgotten, because a busy server that stalls repeatedly needs the limit from the first timeout on.
+    if (this.#isSteady(delayMs)) this.#adjust(shorterMs, Math.max(1, delayMs / MS_PER_EXTRA_REQUEST));
+    else if (isUsual) this.#adjust(shorterMs, Math.max(1, shorterMs / MS_PER_EXTRA_REQUEST));
     else this.#adjust(delayMs, 1);
   }
 
@@ -83,18 +87,19 @@ export class SlowStart {
   }
 
   /**
-   * Records a reply, and returns for how many timeouts all replies have had about the same delay. The queue of an
-   * overloaded server keeps growing and shrinking, whereas an idle one answers evenly, however slow it is.
+   * Records a delay, and returns whether the replies have had about the same one for longer than any timeout. The queue
+   * of a busy server keeps growing and shrinking, whereas an idle one answers evenly, however slow it is.
    */
-  measureSteadiness(sentIdleMs: number): number {
-    const delayMs = this.#delaySince(sentIdleMs);
-    if (this.#steady === null || Math.abs(delayMs - this.#steady.delayMs) > FAST_FRACTION * this.timeoutMs) {
-      this.#steady = { delayMs };
-      return 0;
+  #isSteady(delayMs: number): boolean {
+    const steady = this.#steady;
+    if (steady === null || Math.abs(delayMs - steady.delayMs) > FAST_FRACTION * this.timeoutMs) {
+      this.#steady = { delayMs, sinceMs: performance.now(), isRepeated: false };
+      return false;
     }
-    // Two replies can agree by chance, and in a process with few calls they are far apart.
-    this.#steady.sinceMs ??= performance.now();
-    return (performance.now() - this.#steady.sinceMs) / this.timeoutMs;
+    // Two replies are not enough, because they can agree by chance, and in a process with few calls they are far apart.
+    const { isRepeated } = steady;
+    steady.isRepeated = true;
+    return isRepeated && performance.now() - steady.sinceMs >= MAX_TIMEOUT_MS;
   }
 
   #delaySince(sentIdleMs: number): number {

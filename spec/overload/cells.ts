@@ -6,7 +6,7 @@ export type FleetEvent =
   | { readonly kind: 'hang'; readonly ms: number; readonly masters: number }
   /** One master is down and restarts empty, calls arrive at twice the capacity, or one call keeps the popular key. */
   | { readonly kind: 'stop' | 'spike' | 'slow holder'; readonly ms: number }
-  /** An idle master stalls twice within 2 s, and then every 10 s. */
+  /** The only master stalls twice within 2 s, and then every 10 s. */
   | { readonly kind: 'repeated stall'; readonly ms: number };
 
 export interface Cell {
@@ -61,6 +61,9 @@ export const IDLE_CELLS: readonly Cell[] = [
   { ...IDLE_CELL, variant: 'slow replies throughout' },
 ];
 
+/** A rule that lets the idle master forget its earlier stalls must not do so for this one. */
+const BUSY_STALLING_CELL: Cell = { ...IDLE_CELL, loadPercent: 50, variant: 'twice as many processes' };
+
 /**
  * @param isWhole false gives each pair of situation and caller only one of the loads. The loads rotate, so that each
  *   situation and each caller still meets all of them
@@ -73,7 +76,7 @@ export function cells(isWhole: boolean): readonly Cell[] {
       ),
     ),
   );
-  return [...combinations, ...VARIANTS, ...IDLE_CELLS];
+  return [...combinations, ...VARIANTS, ...IDLE_CELLS, BUSY_STALLING_CELL];
 }
 
 /** How soon after the end of the event the calls must succeed again. */

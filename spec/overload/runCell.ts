@@ -19,7 +19,7 @@ export interface CellResult {
 }
 
 export function runCell(cell: Cell, seed: number): CellResult {
-  if (cell.event.kind === 'repeated stall') return runIdleCell(cell, seed);
+  if (cell.event.kind === 'repeated stall') return runStalls(cell, seed);
   const { variant } = cell;
   const fleet = new Fleet(seed, cell.masters, CAPACITY);
   if (variant === 'one distant master') fleet.servers.at(-1)?.slowness.begin(150, Infinity);
@@ -42,21 +42,23 @@ export function runCell(cell: Cell, seed: number): CellResult {
   return resultOf(fleet, judged);
 }
 
-/** One process makes 20 calls a second on a master with the capacity of a real one. All of its calls are judged. */
-function runIdleCell({ event, caller: callerName, variant }: Cell, seed: number): CellResult {
-  const fleet = new Fleet(seed, 1, 100 * CAPACITY);
+/** All calls are judged. An idle master has the capacity of a real one, and gets 20 calls a second from one process. */
+function runStalls({ event, caller: callerName, variant, loadPercent }: Cell, seed: number): CellResult {
+  const [capacity, processes, rate] =
+    loadPercent === 0 ? [100 * CAPACITY, 1, 20] : [CAPACITY, 2 * PROCESSES, (CAPACITY * loadPercent) / 100];
+  const fleet = new Fleet(seed, 1, capacity);
   const [server] = fleet.servers;
-  fleet.addProcess(callerName);
+  for (let count = 0; count < processes; count += 1) fleet.addProcess(callerName);
   fleet.holdLocks(10);
   let serial = 0;
   const offer = (forMs: number): readonly Call[] =>
-    fleet.offer(20, forMs, (caller) => caller.run({ keys: [`orders/${(serial += 1)}`], holdMs: 0 }));
+    fleet.offer(rate, forMs, (caller) => caller.run({ keys: [`orders/${(serial += 1)}`], holdMs: 0 }));
 
   const calls = [2_000, 10_000, 10_000, 10_000, 10_000].flatMap((periodMs, index) => {
     server?.hang(event.ms);
     const duringStall = offer(event.ms);
     // The replies after the first stall are fast, so that the process has seen what the master can do.
-    if (variant !== undefined && index > 0)
+    if (variant?.startsWith('slow replies') === true && index > 0)
       server?.slowness.begin(150, variant === 'slow replies throughout' ? Infinity : 5_000);
     return [...duringStall, ...offer(periodMs - event.ms)];
   });
@@ -75,7 +77,7 @@ function runEvent({ event }: Cell, fleet: Fleet, offer: (forMs: number, rate?: n
   const [first] = fleet.servers;
   switch (event.kind) {
     case 'repeated stall':
-      throw new Error('this event needs an idle master');
+      throw new Error('runStalls handles this event');
     case 'hang':
       for (const server of fleet.servers.slice(0, event.masters)) server.hang(event.ms);
       offer(event.ms);

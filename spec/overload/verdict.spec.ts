@@ -17,7 +17,8 @@ const GROUPS: readonly (readonly [name: string, floorPercent: number, includes: 
   ['a spike', 95, (cell) => isPlain(cell, 'spike')],
   ['a slow holder', 97, (cell) => isPlain(cell, 'slow holder')],
   // One of these seven cells does not recover, so a second one that stops doing so takes the mean below 75.
-  ['an event with an unusual workload', 78, ({ variant, loadPercent }) => variant !== undefined && loadPercent > 0],
+  ['an event with an unusual workload', 78, ({ variant, masters }) => variant !== undefined && masters > 1],
+  ['the stalls of a busy master', 90, ({ event, loadPercent }) => event.kind === 'repeated stall' && loadPercent > 0],
   ['the stalls of an idle master', 100, ({ loadPercent }) => loadPercent === 0],
 ];
 

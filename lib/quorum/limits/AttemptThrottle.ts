@@ -16,7 +16,7 @@ import type { AttemptResult, FailedAttempt } from '../QuorumLock';
 import { hasLateVote, type MasterVote } from '../Votes';
 import { CapacityQueue } from './CapacityQueue';
 
-/** If the replies never become steady, the throttle ends after this many timeouts in which no round has timed out. */
+/** The throttle ends after this many timeouts in which no round has timed out. */
 const QUIET_FACTOR = 40;
 
 const HELD_BACK = 'was not asked: this attempt was held back, because earlier ones had timed out';
@@ -62,11 +62,10 @@ export class AttemptThrottle {
    * Makes an attempt in its turn. The attempt waits for that no longer than it would wait for a hung master, and then
    * fails without having been sent.
    */
-  async run(call: ThrottledCall, attempt: () => Promise<AttemptResult>): Promise<AttemptResult> {
+  async run(call: ThrottledCall, send: () => Promise<AttemptResult>): Promise<AttemptResult> {
     const timeouts = this.#timeouts;
-    if (!timeouts?.slowStart) return attempt();
+    if (!timeouts?.slowStart) return send();
     const { slowStart } = timeouts;
-    const send = (): Promise<AttemptResult> => this.#sendAndWatch(attempt, slowStart);
     const waitUntilMs = Math.min(call.deadlineMs, performance.now() + this.timeoutMs);
     const isLast = !call.canRetry || waitUntilMs === call.deadlineMs;
     if (this.#isExempt(call, isLast, timeouts)) return send();
@@ -79,19 +78,6 @@ export class AttemptThrottle {
       return isWanted && this.#isExempt(call, isLast, timeouts) ? send() : this.#heldBack();
     }
     return this.#sendInTurn(send, slowStart);
-  }
-
-  /**
-   * Ends the throttle once the replies are steady. Otherwise the next stall of an idle server would count as the return
-   * of these timeouts, and so as an overload. While attempts are waiting for turns, the limit itself may be what keeps
-   * the delay steady, so that has to last twice as long.
-   */
-  async #sendAndWatch(attempt: () => Promise<AttemptResult>, slowStart: SlowStart): Promise<AttemptResult> {
-    const sentIdleMs = idleClockMs();
-    const result = await attempt();
-    if (result.kind === 'no-quorum') return result;
-    if (slowStart.measureSteadiness(sentIdleMs) > (this.#queue.isEmpty ? 1 : 2)) this.#timeouts = null;
-    return result;
   }
 
   /** Uses a turn that has already been counted, and passes it on. */

@@ -54,15 +54,6 @@ describe('AttemptThrottle', () => {
     return sent.length;
   }
 
-  /** Makes one attempt after another, of calls that began after the timeouts. */
-  async function answerAfter(delaysMs: readonly number[], result = ANSWERED): Promise<void> {
-    for (const delayMs of delaysMs) {
-      void attempt(1, { startedMs: Infinity });
-      clock.tick(delayMs);
-      await endAttempts(result);
-    }
-  }
-
   for (const [name, ms, kind, ttlMs, isActive] of [
     ['lasting timeouts', TIMEOUT_MS, 'timeout', DEFAULT_TTL_MS, true],
     ['grants that keep exceeding the round limit', TIMEOUT_MS, 'late', DEFAULT_TTL_MS, true],
@@ -115,42 +106,6 @@ describe('AttemptThrottle', () => {
     expect(throttle.isActive).to.equal(true);
     clock.tick(1);
     expect(throttle.isActive).to.equal(false);
-  });
-
-  for (const [name, delaysMs, isActive, result] of [
-    ['are steady for a timeout', [200, 220, 180, 200, 200], false, ANSWERED],
-    ['are steady for less than a timeout after the first two', [200, 200, 200, 200], true, ANSWERED],
-    ['keep growing', [200, 220, 240, 260, 280, 300], true, ANSWERED],
-    ['keep shrinking', [300, 280, 260, 240, 220, 200], true, ANSWERED],
-    ['are those of failures', [200, 200, 200, 200, 200], true, failure('unreachable')],
-  ] as const) {
-    it(`${isActive ? 'goes on' : 'ends'} if the delays ${name}`, async () => {
-      failFor(TIMEOUT_MS);
-      await answerAfter(delaysMs, result);
-      expect(throttle.isActive).to.equal(isActive);
-    });
-  }
-
-  it('goes on if a timeout lies between steady replies', async () => {
-    failFor(TIMEOUT_MS);
-    await answerAfter([200, 200, 200]);
-    failFor(0);
-    await answerAfter([200, 200, 200]);
-    expect(throttle.isActive).to.equal(true);
-  });
-
-  it('needs steady replies for two timeouts while attempts are waiting for turns', async () => {
-    failFor(TIMEOUT_MS);
-    // This attempt keeps the only turn.
-    void attempt(1);
-    sent = [];
-    const states: boolean[] = [];
-    for (let round = 0; round < 6; round += 1) {
-      void attempt(1);
-      await answerAfter([300]);
-      states.push(throttle.isActive);
-    }
-    expect(states).to.deep.equal([true, true, true, true, true, false]);
   });
 
   it('doubles the attempts in flight while they are answered, and starts again after a timeout', async () => {

@@ -34,6 +34,25 @@ describe('SlowStart', () => {
     expect(limitsAfter([200, 350], slowStart)).to.deep.equal([2, 1]);
   });
 
+  for (const [name, events, intervalMs, isRising] of [
+    ['are steady for a second', [300, 320, 280], 500, true],
+    ['are steady for less than a second', [300, 300, 300], 499, false],
+    ['agree only twice', [300, 300], 1_000, false],
+    ['keep growing', [300, 320, 340], 500, false],
+    ['keep shrinking', [340, 320, 300], 500, false],
+    ['have a timeout between them', [300, 300, 'timeout', 300], 500, false],
+  ] as const) {
+    it(`${isRising ? 'rises fast' : 'stays at one'} after an overload if long delays ${name}`, () => {
+      const slowStart = new SlowStart(500, 0);
+      for (const event of [1, 'timeout', ...events] as const) {
+        clock.tick(intervalMs);
+        if (event === 'timeout') slowStart.onTimedOut();
+        else limitsAfter([event], slowStart);
+      }
+      expect(slowStart.limit).to.equal(isRising ? 8 : 1);
+    });
+  }
+
   it('rises again on a server that has become slower', () => {
     expect(limitsAfter([1, 150, 150, 150, 150, 150, 150]).at(-1)).to.be.above(1);
   });
@@ -42,9 +61,10 @@ describe('SlowStart', () => {
     const sandbox = createSandbox();
     sandbox.define(globalThis, 'Bun', {});
     sandbox.stub(globalThis, 'performance').value({ now: () => 42, nodeTiming: { idleTime: 1 } });
+    sandbox.stub(process, 'cpuUsage').returns({ user: 2_000, system: 0 });
     const idleMs = idleClockMs();
     sandbox.restore();
-    expect(idleMs).to.equal(42);
+    expect(idleMs).to.equal(40);
   });
 
   it('lets batches grow again on a server that has become slower', () => {

@@ -176,7 +176,7 @@ describe('A process with fewer rights', () => {
 
       expect(statesOf(shop)).to.eql(['recovering', 'ready', 'ready']);
       expect(warnings.filter((text) => /may not restore.*options\.key_prefix/.test(text))).to.have.length(1);
-      expect(warnings.join()).not.to.include('will vote');
+      expect(warnings.join()).not.to.include('lacks the run markers');
       expect(accept.callCount).to.equal(1);
       expect(receive.callCount).to.be.below(100);
     });
