@@ -15,6 +15,7 @@ describe('An argument in place of the context', () => {
     'with invalid options': (text) => [text, { renew: true }],
     'after a context': (text) => ['trace', text],
     'as a buffer': (text) => [Buffer.from(text)],
+    'in Base64': (text) => [btoa(text), {}],
     'encoded twice': (text) => [JSON.stringify(text), {}],
     'reduced to its token': (text) => [(JSON.parse(text) as { token: string }).token],
   })) {
@@ -25,6 +26,7 @@ describe('An argument in place of the context', () => {
       const error = await thrownBy(lock.adoptLease(...args), BadRequestException, 'BAD_KEY');
 
       expect(error.message).to.include('JSON.parse').and.not.to.include('undefined');
+      expect(error.trace_id).to.equal(null);
       expect(inspect(error)).not.to.include(handedOver.token.slice(0, 36));
     });
   }
@@ -32,7 +34,7 @@ describe('An argument in place of the context', () => {
   it('of adoptLease remains a trace id if it is one', async () => {
     const lock = await open();
     const error = await thrownBy(
-      lock.adoptLease(...(['refresh-token', {}] as unknown as [never])),
+      lock.adoptLease(...(['refresh-token', { token: '' }] as unknown as [never])),
       BadRequestException,
       'BAD_KEY',
     );

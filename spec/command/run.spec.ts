@@ -32,8 +32,8 @@ describe('redlock run', function () {
     const { code, errors } = await start(REDLOCK, undefined, ['sh', '-c', script, 'sh']).ended;
 
     expect(code).to.equal(0);
-    expect(errors).to.match(/UTF-8.*"key\ufffd".*"M\ufffdller".*TOKEN/);
-    expect(errors).not.to.match(/secret|Möller/);
+    expect(errors).to.match(/UTF-8.*the key.*argument 1.*argument 3.*TOKEN/);
+    expect(errors).not.to.match(/secret|argument 2/);
   });
 
   it('runs commands with the same key one after the other', async () => {
