@@ -8,12 +8,12 @@ import { printable } from '../contract/printable';
 import type { Lease } from '../lease/Lease';
 import type { OrphanedLock } from '../master/OrphanedLocks';
 import type { QueueEntry } from '../protocol/waitQueue';
-import type { OutageLimit } from '../quorum/Outage';
 import type { AttemptResult, FailedAttempt, Grant } from '../quorum/QuorumLock';
 import { hasQuorumHolder } from '../quorum/splitVotes';
 import type { MasterVote } from '../quorum/Votes';
 import type { AcquireRequest } from './AcquireRequest';
 import type { AcquireSession } from './AcquireSession';
+import type { CallBudget } from './CallBudget';
 import type { Cancellation } from './Cancellation';
 import { discountData, discountOrphans } from './falseRefusals';
 import { FollowUpRounds } from './FollowUpRounds';
@@ -33,6 +33,7 @@ export class Attempts {
   count = 0;
   /** How long the latest failed attempt took. */
   lastDurationMs = 0;
+  readonly #budget: CallBudget;
   readonly #reservations: KeyReservations;
   /** Null unless the lock is a semaphore. */
   readonly #permitPicker: PermitPicker | null;
@@ -47,8 +48,8 @@ export class Attempts {
     private readonly waiter: LocalWaiter,
     private readonly cancellation: Cancellation,
     private readonly schedule: RetrySchedule,
-    private readonly outageLimit: OutageLimit,
   ) {
+    this.#budget = schedule.budget;
     const { permitCount } = request.kind;
     this.#permitPicker = permitCount === null ? null : new PermitPicker(permitCount);
     this.#reservations = new KeyReservations(request.keys.length > 1);
@@ -84,7 +85,7 @@ export class Attempts {
 
     const result = await this.#runThrottled(queueEntry);
     request.waitPolicy.onAttempt?.(result);
-    this.outageLimit.onAttempt(startedMs, result.kind !== 'no-quorum');
+    this.#budget.onAttempt(startedMs, result.kind !== 'no-quorum');
     session.observer.emit({ kind: 'attempted' });
     if (cancellation.needsDrainCheck) await cancellation.checkDrain();
 
@@ -104,27 +105,21 @@ export class Attempts {
 
   /** A single attempt is never throttled: its caller must not wait, and must not be refused a free lock by healthy masters. */
   #runThrottled(queueEntry: QueueEntry | null): Promise<AttemptResult> {
-    const { throttle, options } = this.session;
-    if (!throttle.isActive || this.schedule.isSingleAttempt) return this.#runRounds(queueEntry);
-
-    const { startedMs, canRetry, attemptDeadlineMs } = this.schedule;
-    // The call's `outage_timeout` has not started yet if this is its first attempt.
-    const outageDeadlineMs = Math.min(this.outageLimit.deadlineMs, performance.now() + options.outageTimeoutMs);
-    const deadlineMs = Math.min(attemptDeadlineMs, outageDeadlineMs);
-    const call = { startedMs, deadlineMs, canRetry, signal: this.request.signal };
-    return throttle.run(call, () => this.#runRounds(queueEntry));
+    const { throttle } = this.session;
+    if (!throttle.isActive || this.#budget.isSingleAttempt) return this.#runRounds(queueEntry);
+    return throttle.run(this.#budget.turn, this.request.signal, () => this.#runRounds(queueEntry));
   }
 
   /** Runs the rounds of one attempt, as soon as the limit on this process's concurrent rounds allows it. */
   async #runRounds(queueEntry: QueueEntry | null): Promise<AttemptResult> {
     const { roundLimiter, masterSet } = this.session;
-    const { ttlMs, fencing, kind } = this.request;
+    const { ttlMs, fencing, kind, signal } = this.request;
     const lastFailure = this.waiter.queue.lastFailedAttempt;
-    if (!roundLimiter.tryEnter() && !(await this.#waitForCapacity()))
+    if (!roundLimiter.tryEnter() && !(await roundLimiter.acquireQueue.wait(this.#budget.capacityDeadlineMs, signal)))
       return lastFailure ?? masterSet.overloadedAttempt();
     try {
       const rounds = fencing ? masterSet.fencing : masterSet.rounds;
-      const followUps = new FollowUpRounds(this.session, this.schedule, this.waiter.queue, this.#permitPicker);
+      const followUps = new FollowUpRounds(this.session, this.#budget, this.waiter.queue, this.#permitPicker);
       for (;;) {
         const options = { ignoredContenders: followUps.ignoredContenders, kind };
         // An orphan may be deleted between a master's refusal and the end of the round, so the list is taken first.
@@ -179,7 +174,7 @@ export class Attempts {
 
     // With an even number of masters, a round ends as soon as half of them have refused, which shows no holder yet.
     const { votes } = refusal;
-    if (!this.schedule.canRetry && !hasQuorumHolder(refusal.masterVotes, quorum)) await votes?.waitForAll();
+    if (!this.#budget.canRetry && !hasQuorumHolder(refusal.masterVotes, quorum)) await votes?.waitForAll();
     const masterVotes = votes?.countedVotes() ?? refusal.masterVotes;
     const failure = discountData(discountOrphans({ ...refusal, masterVotes }, orphans, quorum), keys, quorum);
     const holderIds = masterVotes.flatMap(({ vote }) => (vote?.kind === 'taken' ? [vote.holderId ?? ''] : []));
@@ -188,22 +183,14 @@ export class Attempts {
     return failure;
   }
 
-  /** The attempt at the deadline also gets a chance, because a round ahead of it ends within `node_timeout`. */
-  #waitForCapacity(): Promise<boolean> {
-    const { roundLimiter, options } = this.session;
-    const deadlineMs = Math.max(this.schedule.attemptDeadlineMs, performance.now() + options.nodeTimeoutMs);
-    return roundLimiter.acquireQueue.wait(deadlineMs, this.request.signal);
-  }
-
   /**
    * Waits while the winner of a split vote collects its quorum.
    *
    * @returns whether this call still wants the lock afterwards
    */
   async #deferToOtherContender(delayMs: number): Promise<boolean> {
-    const nowMs = performance.now();
-    if (nowMs >= this.schedule.attemptDeadlineMs) return false;
-    const wakeAtMs = Math.min(nowMs + delayMs, this.schedule.attemptDeadlineMs);
+    if (performance.now() >= this.#budget.attemptDeadlineMs()) return false;
+    const wakeAtMs = this.#budget.attemptDeadlineMs(delayMs);
     while ((await this.cancellation.sleep(wakeAtMs)) !== 'timeout') {
       if (this.cancellation.isCancelled) return false;
     }
@@ -218,7 +205,7 @@ export class Attempts {
       session.releaseListener.cancelOtherReservations(waiter.queue, grant.quorumLock.keys);
     const nowMs = performance.now();
     const tookMs = nowMs - attemptStartedMs;
-    const waitedMs = nowMs - this.schedule.startedMs;
+    const waitedMs = nowMs - this.#budget.startedMs;
     for (const key of keys) session.observer.emit({ kind: 'acquired', context, key, tookMs, waitedMs });
     return lease;
   }
@@ -232,13 +219,13 @@ export class Attempts {
     if (failure.kind !== 'taken') return this.#warnIfKeyHoldsData(failure.masterVotes);
     for (const key of keys) this.session.observer.emit({ kind: 'refused', context, key });
     this.#progress ??= new ProgressTracker();
-    if (this.#progress.observeProgress(failure.masterVotes)) queue.lastProgressMs = performance.now();
+    if (this.#progress.observeProgress(failure.masterVotes)) queue.onProgress();
   }
 
   /** A call that waits without a limit would never get to the error which says that its key holds application data. */
   #warnIfKeyHoldsData(masterVotes: readonly MasterVote[]): void {
     const { context, keys, waitPolicy } = this.request;
-    if (!waitPolicy.refusalNeedsHolder || !this.schedule.canRetry) return;
+    if (!waitPolicy.refusalNeedsHolder || !this.#budget.canRetry) return;
     if (!masterVotes.some(({ vote }) => vote?.kind === 'none' && vote.error.kind === 'foreign-key')) return;
     const message =
       `The lock ${quoteKeys(keys)} cannot be acquired, because its key holds data that is not a lock or never expires. ` +

@@ -80,7 +80,7 @@ export class ReleaseListener {
   /** Builds the queue entry that a waiter sends with its next attempt. The entry lasts until the following attempt. */
   buildQueueEntry(
     queue: LocalQueue,
-    schedule: RetrySchedule,
+    { budget, maxDelayMs }: RetrySchedule,
     reservations: KeyReservations,
     wantsPermit = false,
   ): QueueEntry {
@@ -88,11 +88,11 @@ export class ReleaseListener {
     queue.releaseMessages.clear();
     return {
       waiterId: this.#waiterIdOf(queue),
-      startedMs: schedule.startedMs,
-      ticketMs: this.masterSet.toMastersTime(schedule.startedMs),
+      startedMs: budget.startedMs,
+      ticketMs: this.masterSet.toMastersTime(budget.startedMs),
       sharesClock: this.masterSet.masters[0]?.endpoint.target.kind === 'memory',
-      queueTtlMs: Math.ceil(schedule.maxDelayMs) + QUEUE_ENTRY_GRACE_MS,
-      ...reservations.nextRequest(schedule.startedMs),
+      queueTtlMs: Math.ceil(maxDelayMs) + QUEUE_ENTRY_GRACE_MS,
+      ...reservations.nextRequest(budget.startedMs),
       ...(takesAnyReservation && { takesAnyReservation }),
     };
   }

@@ -21,15 +21,10 @@ export class RetryBackoff {
 
   constructor(private readonly options: Pick<LockOptions, 'retryTimeoutMs' | 'retryJitterMs'>) {}
 
-  /** The longest delay without backoff. */
-  get maxBaseDelayMs(): number {
-    return this.options.retryTimeoutMs + this.options.retryJitterMs;
-  }
-
   /** An upper bound for the delay that follows the next attempt. A queue entry on the masters has to last this long. */
   get maxNextDelayMs(): number {
     const doubledMs = Math.min(2 * this.#factor * this.options.retryTimeoutMs, MAX_RETRY_DELAY_MS);
-    return Math.max(2 * this.maxBaseDelayMs, doubledMs);
+    return Math.max(2 * (this.options.retryTimeoutMs + this.options.retryJitterMs), doubledMs);
   }
 
   /** Doubles the delay, up to `maxFactor` times `retry_timeout`. It never grows faster, or `maxNextDelayMs` would be wrong. */

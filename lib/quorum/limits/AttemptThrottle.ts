@@ -32,10 +32,9 @@ interface Timeouts {
 /** What the throttle needs to know about the call that makes an attempt. Its times are on the monotonic clock. */
 export interface ThrottledCall {
   readonly startedMs: number;
-  /** When the call gives up, whatever retries it has left. */
-  readonly deadlineMs: number;
-  readonly canRetry: boolean;
-  readonly signal: AbortSignal | null;
+  readonly waitUntilMs: number;
+  /** Whether the call fails if this attempt does. */
+  readonly isLast: boolean;
 }
 
 export class AttemptThrottle {
@@ -58,24 +57,23 @@ export class AttemptThrottle {
     return this.#recentTimeouts()?.slowStart?.hasSeenOverload === true;
   }
 
-  /**
-   * Makes an attempt in its turn. The attempt waits for that no longer than it would wait for a hung master, and then
-   * fails without having been sent.
-   */
-  async run(call: ThrottledCall, send: () => Promise<AttemptResult>): Promise<AttemptResult> {
+  /** Makes an attempt in its turn. If that does not come in time, the attempt fails without having been sent. */
+  async run(
+    call: ThrottledCall,
+    signal: AbortSignal | null,
+    send: () => Promise<AttemptResult>,
+  ): Promise<AttemptResult> {
     const timeouts = this.#timeouts;
     if (!timeouts?.slowStart) return send();
     const { slowStart } = timeouts;
-    const waitUntilMs = Math.min(call.deadlineMs, performance.now() + this.timeoutMs);
-    const isLast = !call.canRetry || waitUntilMs === call.deadlineMs;
-    if (this.#isExempt(call, isLast, timeouts)) return send();
+    if (this.#isExempt(call, timeouts)) return send();
     // Such an attempt would end without waiting for the masters that it was sent to, so no limit would protect those.
     if (this.#wouldFailAtOnce && !isOlderThan(timeouts.latestMs, this.timeoutMs)) return this.#heldBack();
 
     if (this.#turnsInUse < slowStart.limit) this.#turnsInUse += 1;
-    else if (!(await this.#queue.wait(waitUntilMs, call.signal))) {
-      const isWanted = !this.#queue.isClosed && call.signal?.aborted !== true;
-      return isWanted && this.#isExempt(call, isLast, timeouts) ? send() : this.#heldBack();
+    else if (!(await this.#queue.wait(call.waitUntilMs, signal))) {
+      const isWanted = !this.#queue.isClosed && signal?.aborted !== true;
+      return isWanted && this.#isExempt(call, timeouts) ? send() : this.#heldBack();
     }
     return this.#sendInTurn(send, slowStart);
   }
@@ -110,7 +108,7 @@ export class AttemptThrottle {
     this.#queue.close();
   }
 
-  #isExempt({ startedMs }: ThrottledCall, isLast: boolean, { firstMs, latestMs }: Timeouts): boolean {
+  #isExempt({ startedMs, isLast }: ThrottledCall, { firstMs, latestMs }: Timeouts): boolean {
     // A backlog is assumed to last as long again as the timeouts did. Later calls are the load that the masters carried before,
     // and must not be kept waiting because a server has merely become slower.
     if (startedMs - latestMs > latestMs - firstMs) return true;

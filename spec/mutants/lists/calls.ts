@@ -53,7 +53,7 @@ export const CALL_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a waiter sends no ticket',
     file: 'lib/acquire/ReleaseListener.ts',
-    text: 'this.masterSet.toMastersTime(schedule.startedMs)',
+    text: 'this.masterSet.toMastersTime(budget.startedMs)',
     replacement: 'undefined',
     spec: 'spec/waiting/tickets.spec.ts',
     title: 'gives a wait the same score in every Sentinel group',
@@ -101,8 +101,8 @@ export const CALL_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a call ignores its signal while all rounds are in use',
     file: 'lib/acquire/Attempts.ts',
-    text: 'acquireQueue.wait(deadlineMs, this.request.signal)',
-    replacement: 'acquireQueue.wait(deadlineMs, null)',
+    text: 'acquireQueue.wait(this.#budget.capacityDeadlineMs, signal)',
+    replacement: 'acquireQueue.wait(this.#budget.capacityDeadlineMs, null)',
     spec: 'spec/acquiring/unit/cancel-in-burst.spec.ts',
     title: 'throws the reason of its signal before any round has ended',
   },

@@ -3,13 +3,16 @@ import { type SinonFakeTimers, useFakeTimers } from 'sinon';
 import { RoundTrips } from '../../../lib/master/connection/RoundTrips';
 import { MasterError, type MasterErrorKind } from '../../../lib/master/errors';
 import type { MasterState } from '../../../lib/master/MasterState';
-import { AttemptThrottle, type ThrottledCall } from '../../../lib/quorum/limits/AttemptThrottle';
+import { AttemptThrottle } from '../../../lib/quorum/limits/AttemptThrottle';
 import type { AttemptResult, FailedAttempt } from '../../../lib/quorum/QuorumLock';
+import { budgetOf } from '../../support/budgets';
 import { TIMERS } from '../../support/fakeTimers';
 import { DEFAULT_TTL_MS } from '../../support/until';
 
 const TIMEOUT_MS = 500;
 const ANSWERED: FailedAttempt = { kind: 'taken', masterVotes: [] };
+
+const CALL = { startedMs: 0, deadlineMs: Infinity, canRetry: true, signal: null as AbortSignal | null };
 
 const errorOf = (kind: MasterErrorKind): MasterError => new MasterError('master', kind, kind);
 const failure = (kind: MasterErrorKind): FailedAttempt => ({
@@ -41,10 +44,11 @@ describe('AttemptThrottle', () => {
     throttle.onRound(failure(kind), ttlMs);
   }
 
-  function attempt(count: number, call: Partial<ThrottledCall> = {}): Promise<AttemptResult[]> {
+  function attempt(count: number, call: Partial<typeof CALL> = {}): Promise<AttemptResult[]> {
     const send = (): Promise<AttemptResult> => new Promise((resolve) => sent.push(resolve));
-    const whole = { startedMs: 0, deadlineMs: Infinity, canRetry: true, signal: null, ...call };
-    return Promise.all(Array.from({ length: count }, () => throttle.run(whole, send)));
+    const { startedMs, deadlineMs, canRetry, signal } = { ...CALL, ...call };
+    const { turn } = budgetOf(deadlineMs - startedMs, { retries: Number(canRetry), retriesAreSet: true }, startedMs);
+    return Promise.all(Array.from({ length: count }, () => throttle.run(turn, signal, send)));
   }
 
   /** Ends the attempts in flight, and returns how many follow them. */

@@ -1,15 +1,17 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
+import { CallBudget } from '../../../lib/acquire/CallBudget';
 import { type MasterErrorKind, MasterError } from '../../../lib/master/errors';
 import type { Master } from '../../../lib/master/Master';
 import { type MasterState, nonVotingState } from '../../../lib/master/MasterState';
-import { Outage, OutageLimit } from '../../../lib/quorum/Outage';
+import { Outage } from '../../../lib/quorum/Outage';
 import { MAX_BACKOFF_MS } from '../../../lib/runtime/Backoff';
+import { BUDGET_OPTIONS } from '../../support/budgets';
 
 const LIMIT_MS = 3_000;
 const NODE_TIMEOUT_MS = 500;
 
-describe('Outage and OutageLimit', () => {
+describe('Outage and CallBudget', () => {
   let clock: SinonFakeTimers;
   let masters: { state: MasterState; lastRejection: MasterError | null }[];
   let outage: Outage;
@@ -23,10 +25,12 @@ describe('Outage and OutageLimit', () => {
     for (const master of masters) Object.assign(master, { state: { kind: 'ready' }, lastRejection: null });
     outage.update();
   };
+  const limitOf = (outageTimeoutMs: number): CallBudget =>
+    new CallBudget({ ...BUDGET_OPTIONS, outageTimeoutMs, nodeTimeoutMs: NODE_TIMEOUT_MS }, outage, null);
   /** Records an attempt without a quorum, and returns how much longer the call may keep trying. */
-  const remainingAfterFailure = (limit: OutageLimit): number => {
+  const remainingAfterFailure = (limit: CallBudget): number => {
     limit.onAttempt(performance.now(), false);
-    return limit.deadlineMs - performance.now();
+    return limit.outageDeadlineMs - performance.now();
   };
 
   beforeEach(() => {
@@ -39,46 +43,46 @@ describe('Outage and OutageLimit', () => {
   });
 
   it('count the limit from the start of the outage', () => {
-    const limit = new OutageLimit(outage, LIMIT_MS, NODE_TIMEOUT_MS);
+    const limit = limitOf(LIMIT_MS);
     clock.tick(10_000);
     fail(2);
     clock.tick(1_000);
 
     expect(remainingAfterFailure(limit)).to.equal(LIMIT_MS - 1_000);
     clock.tick(1_999);
-    expect(limit.isExceeded).to.equal(false);
+    expect(limit.isPastOutageLimit).to.equal(false);
     clock.tick(1);
-    expect(limit.isExceeded).to.equal(true);
+    expect(limit.isPastOutageLimit).to.equal(true);
   });
 
   it('restart the limit after any moment with a quorum', () => {
-    const limit = new OutageLimit(outage, LIMIT_MS, NODE_TIMEOUT_MS);
+    const limit = limitOf(LIMIT_MS);
     for (let times = 0; times < 5; times += 1) {
       fail(2);
       clock.tick(LIMIT_MS - 1);
       expect(remainingAfterFailure(limit)).to.equal(1);
       recover();
       limit.onAttempt(performance.now(), true);
-      expect(limit.deadlineMs).to.equal(Infinity);
+      expect(limit.outageDeadlineMs).to.equal(Infinity);
     }
   });
 
   it('give a call that starts late in an outage enough time to reconnect to the masters', () => {
     fail(3);
     clock.tick(10 * LIMIT_MS);
-    const remainingMs = remainingAfterFailure(new OutageLimit(outage, LIMIT_MS, NODE_TIMEOUT_MS));
+    const remainingMs = remainingAfterFailure(limitOf(LIMIT_MS));
 
     expect(remainingMs).to.be.within(NODE_TIMEOUT_MS + MAX_BACKOFF_MS, LIMIT_MS - 1);
-    expect(remainingAfterFailure(new OutageLimit(outage, 100, NODE_TIMEOUT_MS))).to.equal(100);
+    expect(remainingAfterFailure(limitOf(100))).to.equal(100);
   });
 
   it('end every call after its first attempt without a quorum if the limit is 0', () => {
-    const limit = new OutageLimit(outage, 0, NODE_TIMEOUT_MS);
-    expect(limit.isExceeded).to.equal(false);
+    const limit = limitOf(0);
+    expect(limit.isPastOutageLimit).to.equal(false);
     expect(remainingAfterFailure(limit)).to.equal(0);
     fail(3);
 
-    expect(remainingAfterFailure(new OutageLimit(outage, 0, NODE_TIMEOUT_MS))).to.equal(0);
+    expect(remainingAfterFailure(limitOf(0))).to.equal(0);
   });
 
   it('see no outage while only a minority is unavailable', () => {

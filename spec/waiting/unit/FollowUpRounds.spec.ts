@@ -4,8 +4,8 @@ import type { AcquireSession } from '../../../lib/acquire/AcquireSession';
 import { FollowUpRounds } from '../../../lib/acquire/FollowUpRounds';
 import type { LocalQueue } from '../../../lib/acquire/LocalQueue';
 import { PermitPicker } from '../../../lib/acquire/PermitPicker';
-import type { RetrySchedule } from '../../../lib/acquire/RetrySchedule';
 import type { FailedAttempt } from '../../../lib/quorum/QuorumLock';
+import { budgetOf } from '../../support/budgets';
 
 const NODE_TIMEOUT_MS = 500;
 
@@ -15,10 +15,10 @@ describe('An attempt that keeps losing the race for a suggested permit', () => {
   afterEach(() => time.restore());
 
   /** Returns whether a further round follows each refusal. The refusals arrive after these delays. */
-  function followUpsAfter(delaysMs: readonly number[], attemptDeadlineMs = Infinity): readonly boolean[] {
+  function followUpsAfter(delaysMs: readonly number[], timeoutMs = Infinity): readonly boolean[] {
     const session = { options: { nodeTimeoutMs: NODE_TIMEOUT_MS }, masterSet: { quorum: 1, detectStall: () => false } };
-    const schedule = { attemptDeadlineMs } as RetrySchedule;
-    const followUps = new FollowUpRounds(session as AcquireSession, schedule, {} as LocalQueue, new PermitPicker(2));
+    const queue = { onProgress() {} } as LocalQueue;
+    const followUps = new FollowUpRounds(session as AcquireSession, budgetOf(timeoutMs), queue, new PermitPicker(2));
     const semaphore = { freePermit: 1, permitCount: 2 };
     const vote = { kind: 'taken', remainingMs: 1, position: null, holderId: null, owner: '', semaphore } as const;
     const refusal: FailedAttempt = { kind: 'taken', masterVotes: [{ address: 'm', vote }] };

@@ -12,7 +12,7 @@ import { flushPromises } from '../../support/localWaiters';
 
 const SINGLE_KEY = new KeyReservations(false);
 const fakeSchedule = (): RetrySchedule => {
-  return { startedMs: performance.now() - 500, maxDelayMs: 300 } as unknown as RetrySchedule;
+  return { budget: { startedMs: performance.now() - 500 }, maxDelayMs: 300 } as unknown as RetrySchedule;
 };
 
 /** Stands in for one master's subscription, and exposes its listener so that a spec can deliver notifications. */

@@ -1,12 +1,13 @@
 import { expect } from 'chai';
 import { createSandbox, useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { RetrySchedule } from '../../../lib/acquire/RetrySchedule';
+import { budgetOf } from '../../support/budgets';
 
 const DELAY_MS = 100;
 /** More attempts than any limited schedule has. */
 const MAX_ATTEMPTS = 1000;
 
-describe('RetrySchedule', () => {
+describe('RetrySchedule and CallBudget', () => {
   const sandbox = createSandbox();
   let clock: SinonFakeTimers;
 
@@ -22,33 +23,36 @@ describe('RetrySchedule', () => {
   function scheduleOf(timeoutMs: number | null, retries?: number, jitterMs = 0): RetrySchedule {
     const budget = { retries: retries ?? 3, retriesAreSet: retries !== undefined };
     const delays = { retryTimeoutMs: DELAY_MS, retryJitterMs: jitterMs };
-    return new RetrySchedule({ ...budget, ...delays }, timeoutMs);
+    return new RetrySchedule(budgetOf(timeoutMs, { ...budget, ...delays }));
   }
 
   /** Runs a schedule to its end with attempts that take no time, and returns when each was made, in ms. */
   function attemptTimesMs(schedule: RetrySchedule): readonly number[] {
-    const timesMs = [performance.now() - schedule.startedMs];
+    const timesMs = [performance.now() - schedule.budget.startedMs];
     while (timesMs.length < MAX_ATTEMPTS && schedule.scheduleNext()) {
       clock.tick(schedule.nextAttemptMs - performance.now());
-      timesMs.push(performance.now() - schedule.startedMs);
+      timesMs.push(performance.now() - schedule.budget.startedMs);
     }
     return timesMs;
   }
 
   it('sets no deadline for an attempt if the timeout is missing or 0', () => {
-    expect([scheduleOf(null).attemptDeadlineMs, scheduleOf(0).attemptDeadlineMs]).to.eql([Infinity, Infinity]);
+    expect([scheduleOf(null).budget.attemptDeadlineMs(), scheduleOf(0).budget.attemptDeadlineMs()]).to.eql([
+      Infinity,
+      Infinity,
+    ]);
   });
 
   it('ends an attempt when the timeout does', () => {
-    expect(scheduleOf(500).attemptDeadlineMs).to.equal(performance.now() + 500);
+    expect(scheduleOf(500).budget.attemptDeadlineMs()).to.equal(performance.now() + 500);
   });
 
   it('does not move the deadline for a retry that is made before a scheduled one is due', () => {
     const schedule = scheduleOf(1000);
     schedule.scheduleNext();
-    schedule.consumeImmediateRetry();
+    schedule.budget.consumeImmediateRetry();
     clock.tick(999);
-    expect(schedule.isPastDeadline).to.equal(false);
+    expect(schedule.budget.isPastDeadline).to.equal(false);
   });
 
   describe('without a timeout', () => {
@@ -57,7 +61,7 @@ describe('RetrySchedule', () => {
       const schedule = scheduleOf(null, 1, DELAY_MS / 2);
       schedule.scheduleNext();
       schedule.resetBackoff();
-      expect(schedule.nextAttemptMs - schedule.startedMs).to.equal(DELAY_MS);
+      expect(schedule.nextAttemptMs - schedule.budget.startedMs).to.equal(DELAY_MS);
     });
 
     for (const [retries, expected] of [
@@ -83,8 +87,8 @@ describe('RetrySchedule', () => {
     ] as const) {
       it(`waits in the local queue for ${windowMs} ms when retries is ${retries ?? 'not set'}`, () => {
         clock.tick(1000);
-        expect(scheduleOf(null, retries).localQueueDeadlineMs(0)).to.equal(1000 + windowMs);
-        expect(scheduleOf(null, retries).localQueueDeadlineMs(1700)).to.equal(1700 + windowMs);
+        expect(scheduleOf(null, retries).budget.localQueueDeadlineMs(0)).to.equal(1000 + windowMs);
+        expect(scheduleOf(null, retries).budget.localQueueDeadlineMs(1700)).to.equal(1700 + windowMs);
       });
     }
   });
@@ -107,7 +111,7 @@ describe('RetrySchedule', () => {
     for (const retries of [undefined, 0, 2, -1] as const) {
       it(`waits in the local queue until the timeout when retries is ${retries ?? 'not set'}`, () => {
         clock.tick(1000);
-        expect(scheduleOf(450, retries).localQueueDeadlineMs(1200)).to.equal(1450);
+        expect(scheduleOf(450, retries).budget.localQueueDeadlineMs(1200)).to.equal(1450);
       });
     }
 
@@ -209,11 +213,11 @@ describe('RetrySchedule', () => {
         while (schedule.scheduleNext({ ...MOVING, position: 5 })) {
           expect(schedule.nextAttemptMs - performance.now()).to.be.at.least(DELAY_MS);
           clock.tick(schedule.nextAttemptMs - performance.now());
-          expect(schedule.consumeRetry()).to.equal(true);
+          expect(schedule.budget.consumeRetry(schedule.nextAttemptMs)).to.equal(true);
           clock.tick(MOVING.attemptMs);
         }
         expect(performance.now()).to.equal(retries * DELAY_MS + (retries + 1) * MOVING.attemptMs);
-        expect(schedule.canRetry).to.equal(false);
+        expect(schedule.budget.canRetry).to.equal(false);
       });
     }
 

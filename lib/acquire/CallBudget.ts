@@ -1,0 +1,198 @@
+/**
+ * The budget of one call: until when it may do each thing, and so when it gives up. Three limits apply:
+ *
+ * - The *timeout* is the call's own, and counts from its start.
+ * - The *retries* are `options.retries`. They are unlimited if that is -1, or if it is not configured and the call has
+ *   a timeout. They last for at least the *retry window*, which is `retries` × `retry_timeout`. If the call has no
+ *   timeout, both start again whenever the lock changes hands.
+ * - The *outage limit* is `outage_timeout`. It applies while the call's attempts find no quorum.
+ *
+ * | The call may                      | Until                                                                         |
+ * | --------------------------------- | ----------------------------------------------------------------------------- |
+ * | wait for the lock to open         | the timeout, or one retry window if it has none, but at least until           |
+ * |                                   | `connect_timeout`. The outage limit can end this sooner (see `Lifecycle`).    |
+ * | wait behind calls of this process | the timeout, whatever `retries` is, or about one retry window if it has none. |
+ * | wait for a turn of the throttle   | the first of the timeout, the outage limit, and one `node_timeout`.           |
+ * | wait for capacity for its round   | the timeout, but at least for one `node_timeout`.                             |
+ * | wait for a recovery               | the first of the timeout, the outage limit, and 30 s after its start.         |
+ * | send further rounds in an attempt | the timeout.                                                                  |
+ * | retry                             | the first of the timeout, the outage limit, and the end of its retries.       |
+ *
+ * The last attempt starts at the limit, and is not interrupted. A timeout of 0 asks for a single attempt, which must be
+ * allowed to reach a decision, so it limits nothing within that attempt. A signal or `close` ends any of these waits.
+ * The recipes and the drop-in class make several calls, each with its own budget.
+ *
+ * All points in time are in ms on the monotonic clock.
+ */
+import type { LockOptions } from '../config/LockOptions';
+import { MAX_SILENCE_FACTOR } from '../master/connection/Deadlines';
+import type { ThrottledCall } from '../quorum/limits/AttemptThrottle';
+import type { Outage } from '../quorum/Outage';
+import { MAX_BACKOFF_MS } from '../runtime/Backoff';
+
+/** The longest time for which a recovery prolongs a call. A periodic job waits out any other outage for as long. */
+export const MAX_RECOVERY_WAIT_MS = 30_000;
+
+/** `retriesAreSet` tells a configured `retries` from the default, which does not limit a call that has a timeout. */
+export type RetryOptions = Pick<LockOptions, 'retries' | 'retriesAreSet' | 'retryTimeoutMs' | 'retryJitterMs'>;
+
+export class CallBudget {
+  /** The end of the timeout, or Infinity. */
+  #deadlineMs: number;
+  readonly #windowMs: number;
+  #windowStartMs: number;
+  /** Infinity if the number of retries does not limit this call. */
+  readonly #maxRetries: number;
+  #retriesLeft: number;
+  /** The delays that may still be scheduled. The last one is stretched to the end of the retry window. */
+  #delaysLeft: number;
+  /** This is later than `startedMs` if the call first had to open the lock. */
+  readonly #createdMs = performance.now();
+  /** When the call's current run of attempts without a quorum began. Infinity if its last attempt had one. */
+  #failingSinceMs = Infinity;
+
+  /** @param timeoutMs null if the call has no timeout */
+  constructor(
+    readonly options: RetryOptions & Pick<LockOptions, 'outageTimeoutMs' | 'nodeTimeoutMs'>,
+    private readonly outage: Pick<Outage, 'sinceMs'> & Partial<Pick<Outage, 'hasSilentMaster' | 'hasHadQuorum'>>,
+    private readonly timeoutMs: number | null,
+    readonly startedMs = performance.now(),
+  ) {
+    const { retries, retriesAreSet, retryTimeoutMs } = options;
+    this.#deadlineMs = startedMs + (timeoutMs ?? Infinity);
+    this.#windowMs = retries === -1 ? Infinity : retries * retryTimeoutMs;
+    this.#windowStartMs = startedMs;
+    this.#maxRetries = retries !== -1 && (timeoutMs === null || retriesAreSet) ? retries : Infinity;
+    this.#retriesLeft = this.#delaysLeft = this.#maxRetries;
+  }
+
+  get isPastDeadline(): boolean {
+    return performance.now() >= this.#deadlineMs;
+  }
+
+  /** Whether the caller has asked for one attempt and no wait. Unlike {@link canRetry}, this never changes. */
+  get isSingleAttempt(): boolean {
+    return this.timeoutMs === 0 || this.#maxRetries === 0;
+  }
+
+  get canRetry(): boolean {
+    return this.#retriesLeft > 0 && !this.isPastDeadline;
+  }
+
+  get hasRetryLimit(): boolean {
+    return this.#maxRetries < Infinity;
+  }
+
+  get isDefaultWait(): boolean {
+    return this.timeoutMs === null && this.hasRetryLimit;
+  }
+
+  /** @param earliestMs the end of a `connect_timeout` that the call has to itself */
+  openDeadlineMs(earliestMs: number): number {
+    return Math.max(this.startedMs + (this.timeoutMs ?? this.#windowMs), earliestMs);
+  }
+
+  /**
+   * @param lastProgressMs when the lock last changed hands, or 0 if it has not
+   * @param hasContender whether a call ahead of this one is sending attempts
+   */
+  localQueueDeadlineMs(lastProgressMs: number, hasContender = false): number {
+    if (this.#deadlineMs < Infinity) return this.#deadlineMs;
+    // Only the contender can see a change of holder in another process, and it may not see it until its last retry. The
+    // calls behind it therefore wait for the longest time that its retries can take.
+    const { retries, retryTimeoutMs, retryJitterMs } = this.options;
+    const windowMs = hasContender && retries > 0 ? (retries + 1) * (retryTimeoutMs + retryJitterMs) : this.#windowMs;
+    return Math.max(this.startedMs, lastProgressMs) + windowMs;
+  }
+
+  /** Until when an attempt may wait or send further rounds, if it wants to do so for `forMs` from now. */
+  attemptDeadlineMs(forMs = Infinity): number {
+    return Math.min(this.timeoutMs === 0 ? Infinity : this.#deadlineMs, performance.now() + forMs);
+  }
+
+  /** An attempt waits for its turn no longer than it would wait for a hung master. */
+  get turn(): ThrottledCall {
+    // The outage limit has not started yet if this is the call's first attempt.
+    const giveUpMs = Math.min(this.attemptDeadlineMs(this.options.outageTimeoutMs), this.outageDeadlineMs);
+    const waitUntilMs = Math.min(giveUpMs, performance.now() + this.options.nodeTimeoutMs);
+    return { startedMs: this.startedMs, waitUntilMs, isLast: !this.canRetry || waitUntilMs === giveUpMs };
+  }
+
+  /** The attempt at the deadline also gets a chance, because a round ahead of it ends within `node_timeout`. */
+  get capacityDeadlineMs(): number {
+    return Math.max(this.attemptDeadlineMs(), performance.now() + this.options.nodeTimeoutMs);
+  }
+
+  /**
+   * Returns until when the call waits for a recovery, or null if it does not. By default, a single attempt does not,
+   * because request handlers must not pile up. But a process that has never had a quorum may be a script, which would
+   * exit after the failure and abandon its copy.
+   */
+  beginRecoveryWait(forMs = this.isSingleAttempt && this.outage.hasHadQuorum ? 0 : Infinity): number | null {
+    if (forMs === 0) return null;
+    this.onAttempt(performance.now(), false);
+    return Math.min(this.attemptDeadlineMs(forMs), this.startedMs + MAX_RECOVERY_WAIT_MS, this.outageDeadlineMs);
+  }
+
+  onAttempt(attemptStartedMs: number, hasQuorum: boolean): void {
+    this.#failingSinceMs = hasQuorum ? Infinity : Math.min(this.#failingSinceMs, attemptStartedMs);
+  }
+
+  /**
+   * The limit counts from the start of the outage, so that calls do not pile up during a long one. But the masters may
+   * be back without this process having noticed, so even a call that starts after the limit has passed waits long
+   * enough for one reconnection attempt to each master.
+   */
+  get outageDeadlineMs(): number {
+    if (this.#failingSinceMs === Infinity) return Infinity;
+    const { outageTimeoutMs, nodeTimeoutMs } = this.options;
+    const outageStartedMs = Math.min(this.#failingSinceMs, this.outage.sinceMs);
+    // A handshake that began during the outage waits several timeouts for its reply before the next one can start.
+    const patienceMs = this.outage.hasSilentMaster === true ? (MAX_SILENCE_FACTOR - 1) * nodeTimeoutMs : 0;
+    const reconnectionMs = patienceMs + 1.5 * (nodeTimeoutMs + MAX_BACKOFF_MS);
+    return Math.max(outageStartedMs + outageTimeoutMs, this.#createdMs + Math.min(outageTimeoutMs, reconnectionMs));
+  }
+
+  get isPastOutageLimit(): boolean {
+    return performance.now() >= this.outageDeadlineMs;
+  }
+
+  /** Returns whether the call may wait for another retry. `hasProgress` says that the lock has changed hands. */
+  consumeDelay(hasProgress: boolean): boolean {
+    if (hasProgress && this.#deadlineMs === Infinity) {
+      this.#windowStartMs = performance.now();
+      this.#retriesLeft = this.#delaysLeft = this.#maxRetries;
+    }
+    if (this.#delaysLeft <= 0 || this.isPastDeadline) return false;
+    this.#delaysLeft -= 1;
+    return true;
+  }
+
+  /** Jitter may have shortened the delays. The last retry waits for the end of the window, so no call fails early. */
+  retryTimeMs(wantedMs: number, latestMs = Math.min(this.#deadlineMs, this.outageDeadlineMs)): number {
+    return Math.min(Math.max(wantedMs, this.#delaysLeft === 0 ? this.#windowStartMs + this.#windowMs : 0), latestMs);
+  }
+
+  /** Counts up to this many retries as made, and returns how many. One delay is kept for the end of the window. */
+  skipRetries(wanted: number): number {
+    const count = Math.max(0, Math.min(wanted, this.#delaysLeft - 1));
+    this.#delaysLeft -= count;
+    this.#retriesLeft -= count;
+    return count;
+  }
+
+  /** Counts the retry that was due at this time, and returns whether it may be made. That at the timeout always may. */
+  consumeRetry(dueMs: number): boolean {
+    // An application's tests may fake the timers but not the clock, and then the sleep has ended before its time. The
+    // deadline moves earlier by the time that was skipped, or it would never pass.
+    this.#deadlineMs -= Math.max(0, dueMs - performance.now());
+    this.#retriesLeft -= 1;
+    return this.#retriesLeft >= 0 || this.isPastDeadline;
+  }
+
+  /** Counts a retry that is made without a delay. One delay is kept for the end of the window. */
+  consumeImmediateRetry(): boolean {
+    if (this.#delaysLeft > 1) this.#delaysLeft -= 1;
+    return this.consumeRetry(performance.now());
+  }
+}
