@@ -20,7 +20,7 @@ describe('The write probe of an ACL user without a key_prefix', () => {
 
   /** Returns the master's error as `redlock status` would find it. */
   async function probe(lock: RedisLock): Promise<string | null | undefined> {
-    await lock[LIFECYCLE].session?.probeWrites();
+    await lock[LIFECYCLE].session?.masterSet.probeWrites();
     return lock.getStatus().masters[0]?.lastError;
   }
 

@@ -27,7 +27,12 @@ const READY = apply(ADMITTED, { kind: 'ready' });
 describe('The state of a master', () => {
   it('stays connecting until the whole preparation is done', () => {
     expect(ADMITTED.state).to.equal(INITIAL_LIFECYCLE.state);
-    expect(READY).to.eql({ state: { kind: 'ready' }, isHandshakeDone: true, admissionProof: 'proof' });
+    expect(READY).to.eql({
+      state: { kind: 'ready' },
+      isHandshakeDone: true,
+      admissionProof: 'proof',
+      lastRejection: null,
+    });
   });
 
   it('has a proof that fails the check while the master is being prepared', () => {

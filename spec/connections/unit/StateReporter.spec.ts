@@ -5,7 +5,6 @@ import { INITIAL_LIFECYCLE, transition } from '../../../lib/master/MasterState';
 import type { LockEvent } from '../../../lib/observe/LockEvent';
 import type { Observer } from '../../../lib/observe/Observer';
 import { StateReporter } from '../../../lib/quorum/health/StateReporter';
-import { Outage } from '../../../lib/quorum/Outage';
 
 describe('The end of a working connection', () => {
   function eventsAfter(kind: MasterErrorKind): readonly string[] {
@@ -13,7 +12,7 @@ describe('The end of a working connection', () => {
     const observer = { emit: (event: LockEvent): void => void events.push(event.kind) } as Observer;
     const ready = transition(INITIAL_LIFECYCLE, { kind: 'ready' });
     const { state } = transition(ready, { kind: 'disconnected', error: new MasterError('m', kind, 'a message') });
-    new StateReporter(observer, '', new Outage([], 0)).update({ state, lastRejection: null } as Master);
+    new StateReporter(observer).update({ state, lastRejection: null } as Master);
     return events;
   }
 
@@ -31,7 +30,7 @@ describe('An error that concerns one key', () => {
     const events: string[] = [];
     const observer = { emit: (event: LockEvent): void => void events.push(event.kind) } as Observer;
     const master = { state: { kind: 'ready' }, lastRejection: new MasterError('m', kind, message) } as Master;
-    new StateReporter(observer, '', new Outage([], 0)).update(master);
+    new StateReporter(observer).update(master);
     return events.filter((event) => event === 'warning').length;
   }
 

@@ -3,7 +3,7 @@ import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { CallBudget } from '../../../lib/acquire/CallBudget';
 import { type MasterErrorKind, MasterError } from '../../../lib/master/errors';
 import type { Master } from '../../../lib/master/Master';
-import { type MasterState, nonVotingState } from '../../../lib/master/MasterState';
+import { canVote, type MasterState, nonVotingState } from '../../../lib/master/MasterState';
 import { Outage } from '../../../lib/quorum/Outage';
 import { MAX_BACKOFF_MS } from '../../../lib/runtime/Backoff';
 import { BUDGET_OPTIONS } from '../../support/budgets';
@@ -36,6 +36,7 @@ describe('Outage and CallBudget', () => {
   beforeEach(() => {
     clock = useFakeTimers({ toFake: ['performance'] });
     masters = Array.from({ length: 3 }, () => ({ state: { kind: 'ready' }, lastRejection: null }));
+    for (const master of masters) Object.defineProperty(master, 'canVote', { get: () => canVote(master) });
     outage = new Outage(masters as unknown as readonly Master[], 2);
   });
   afterEach(() => {
