@@ -4,13 +4,29 @@
  */
 import { AcquireLoop } from '../acquire/AcquireLoop';
 import type { AcquireRequest } from '../acquire/AcquireRequest';
+import type { ContextLike } from '../contract/Context';
 import { notOpenedError } from '../contract/errors';
 import type { Lease } from '../lease/Lease';
+import { type TracedWait, traceWait } from '../observe/telemetry';
 import { EXCLUSIVE } from '../protocol/lockKinds';
 import { checkSelfWait, isOnBehalfOfHolder, reenterEnclosing, type ReentryPolicy } from '../reentrancy/nestedCalls';
 import { checkRequest } from './acquireRequest';
+import { type ObservedLock, reportingFailure } from './failures';
 import type { Lifecycle } from './Lifecycle';
 import type { Session } from './Session';
+
+/**
+ * The entry of every acquire call of `RedisLock`, `Locker` and the drop-in class. It traces the call's steps, and reports
+ * their failure. A recipe expects timeouts and may try again, so it reports its own failure when it gives up.
+ */
+export function runAcquireCall<T>(
+  lock: ObservedLock,
+  call: TracedWait & { readonly context: ContextLike },
+  steps: () => T | Promise<T>,
+): T | Promise<T> {
+  const traced = (): T | Promise<T> => traceWait(call, steps);
+  return call.expectsTimeout === true ? traced() : reportingFailure(lock, 'acquire', call.context, traced);
+}
 
 /**
  * Acquires a lock, waiting for it as the request allows. Like the other steps here, it is not an async function, because every
