@@ -111,6 +111,9 @@ const WAYS: readonly Way[] = [
   ]),
   ...lockerWays('a mutex with defaults', ['ttl'], (lock, key, options) => [lock.mutex(key, options)]),
   ...lockerWays('a semaphore with defaults', [], (lock, key, options) => [lock.semaphore(key, 1, options), {}]),
+  ...lockerWays('a write lock with defaults', ['ttl'], (lock, key, options) => [
+    lock.readWriteLock(key, options).write,
+  ]),
 ];
 
 /** Defines a column of the table: one test for each way that has all of these traits. */
