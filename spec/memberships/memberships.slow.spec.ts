@@ -31,7 +31,7 @@ describe('A set of masters', function () {
     await Promise.all(servers.map((server) => server.stop()));
   });
   after(async () => {
-    await Promise.all(processes.map((contender) => contender.end()));
+    await Promise.all(processes.map((contender) => contender.kill()));
   });
 
   // The timeouts are long, so a wait that relies on one of them fails the test.
@@ -286,7 +286,7 @@ describe('A set of masters', function () {
         const stale = processes[0]?.open(1, configAt(proxied));
         // The process has found two empty masters, and is waiting for the third one's reply.
         for (const index of [0, 1]) await until(hasGuardRecord(index), 'the master has a guard record');
-        processes[0]?.stop();
+        processes[0]?.pause();
         const lock = await locks.open(configOf());
         await lock.acquireLock('123', 'key', LONG);
         await serverAt(0).command('FLUSHALL');

@@ -20,7 +20,7 @@ describe('The recovery of a master that several processes use', function () {
   const masters = useMasters(3);
   const processes: Contender[] = [];
   afterEach(async () => {
-    await Promise.all(processes.splice(0).map((contender) => contender.end()));
+    await Promise.all(processes.splice(0).map((contender) => contender.kill()));
   });
 
   const config = (): Record<string, unknown> => ({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
@@ -53,7 +53,7 @@ describe('The recovery of a master that several processes use', function () {
     const [contender, lock] = [await start(), await openHolder()];
     await loseDataSeenBy(contender);
     processes.splice(0);
-    await contender.end();
+    await contender.kill();
     const incarnation = await incarnationOf(first());
     expect({ admission: await admissionOf(first()), claim: await copyClaimOn(first()) }).to.eql({
       admission: 'recovering',
@@ -106,7 +106,7 @@ describe('The recovery of a master that several processes use', function () {
   it('is not repeated by a process that was suspended before the copy', async () => {
     const [lock, contender] = [await openHolder(), await start()];
     await loseDataSeenBy(contender);
-    contender.stop();
+    contender.pause();
     try {
       await until(async () => {
         await lock.acquireLock('123', 'another key', LONG);

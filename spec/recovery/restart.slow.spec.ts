@@ -63,7 +63,7 @@ describe('A held lock, while each master in turn', function () {
     await Promise.all(servers.map((server) => server.stop()));
   });
   after(async () => {
-    await Promise.all(processes.map((contender) => contender.end()));
+    await Promise.all(processes.map((contender) => contender.kill()));
   });
 
   /**

@@ -61,7 +61,7 @@ describe('A waiter for a lock that another process holds', () => {
     const next = await locks.open(configOf({ retry_timeout: 200 }));
     const acquired = inBackground(next.acquireLock('123', 'key', LONG, LONG));
     await untilWaiting(masters, 'key', 2);
-    other.stop();
+    other.pause();
     await lock.releaseLock('123', 'key');
     const isDequeued = async (): Promise<boolean> =>
       (await Promise.all(masters.map((master) => waitersOn(master, 'key')))).every(({ length }) => length < 2);
