@@ -1,9 +1,6 @@
 /** A network between the benchmark and its masters, which adds a fixed time to each round trip and counts the traffic. */
-import type { ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
-import { forkTypescript } from '../spec/support/typescript';
-import { nextMessage } from './childResult';
+import { Child } from '../spec/support/Child';
 import { type Endpoint, endpointsOf } from './Endpoint';
 
 export interface DelaySettings {
@@ -21,25 +18,22 @@ export interface Traffic {
 export class DelayedNetwork {
   /** @param endpoints the addresses to use in place of the masters' own */
   private constructor(
-    private readonly child: ChildProcess,
+    private readonly child: Child<'report'>,
     readonly endpoints: readonly Endpoint[],
   ) {}
 
   static async start(masters: readonly Endpoint[], delayMs: number): Promise<DelayedNetwork> {
     const settings: DelaySettings = { masters: endpointsOf(masters), delayMs };
-    const child = forkTypescript(join(__dirname, 'delayProcess.ts'), [JSON.stringify(settings)]);
-    return new DelayedNetwork(child, await nextMessage(child));
+    const child = new Child<'report'>(join(__dirname, 'delayProcess.ts'), [JSON.stringify(settings)]);
+    return new DelayedNetwork(child, await child.nextMessage());
   }
 
   /** Returns the traffic to the first master since the previous call. */
   takeTraffic(): Promise<Traffic> {
-    this.child.send('report');
-    return nextMessage(this.child);
+    return this.child.request('report');
   }
 
-  async stop(): Promise<void> {
-    const exited = once(this.child, 'exit');
-    this.child.disconnect();
-    await exited;
+  stop(): Promise<void> {
+    return this.child.disconnect();
   }
 }

@@ -1,6 +1,4 @@
 /** The parent's handle on one chaos worker. The worker runs worker.ts, and exits when the parent does. */
-import type { ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { nowMs } from './clock';
@@ -8,7 +6,7 @@ import type { WorkerEnd, WorkerRecord } from './checker';
 import type { Job, Order, Report } from './messages';
 import type { Pause } from './deadlines';
 import { readLog } from './WorkerLog';
-import { forkTypescript } from '../spec/support/typescript';
+import { Child } from '../spec/support/Child';
 
 const WORKER = join(__dirname, 'worker.ts');
 
@@ -18,7 +16,7 @@ export class WorkerProcess {
   /** Resolves when the worker can use every master, or has exited. */
   readonly recovered: Promise<void>;
   readonly #exited: Promise<void>;
-  readonly #child: ChildProcess;
+  readonly #child: Child<Order>;
   readonly #spawnedMs = nowMs();
   readonly #pauses: Pause[] = [];
   #pausedMs: number | null = null;
@@ -38,12 +36,11 @@ export class WorkerProcess {
     const stderr = openSync(this.#errorFile, 'w');
     try {
       const stdio = ['ignore', 'ignore', stderr, 'ipc'] as const;
-      this.#child = forkTypescript(WORKER, [JSON.stringify(job)], { stdio: [...stdio] });
+      this.#child = new Child(WORKER, [JSON.stringify(job)], { stdio: [...stdio] });
     } finally {
       closeSync(stderr);
     }
-    // Messages can still arrive after the exit, so wait for the IPC channel to close as well.
-    this.#exited = Promise.all([once(this.#child, 'exit'), once(this.#child, 'disconnect')]).then(
+    this.#exited = this.#child.exited.then(
       () => {},
       (error: Error) => this.#fail(`could not be started: ${error.message}`),
     );
@@ -51,7 +48,7 @@ export class WorkerProcess {
     const hasRecovered = new Promise<void>((resolve) => (this.#onRecovered = resolve));
     this.opened = Promise.race([isOpen, this.#exited]);
     this.recovered = Promise.race([hasRecovered, this.#exited]);
-    this.#child.on('message', (report) => this.#onReport(report as Report));
+    this.#child.process.on('message', (report) => this.#onReport(report as Report));
   }
 
   get name(): string {
@@ -64,27 +61,27 @@ export class WorkerProcess {
   }
 
   get pid(): number | undefined {
-    return this.#child.pid;
+    return this.#child.process.pid;
   }
 
   /** Suspends the process. From its point of view, the clock jumps. */
   pause(): void {
-    if (this.#pausedMs !== null || this.#hasExited) return;
+    if (this.#pausedMs !== null || this.#child.hasExited) return;
     this.#pausedMs = nowMs();
-    this.#child.kill('SIGSTOP');
+    this.#child.pause();
   }
 
   /** Resumes the process. Has no effect if it is not suspended. */
   resume(): void {
     if (this.#pausedMs === null) return;
-    this.#child.kill('SIGCONT');
+    this.#child.resume();
     this.#pauses.push({ fromMs: this.#pausedMs, toMs: nowMs() });
     this.#pausedMs = null;
   }
 
   async kill(): Promise<void> {
-    if (!this.#hasExited) this.#end ??= { kind: 'killed', atMs: nowMs() };
-    this.#child.kill('SIGKILL');
+    if (!this.#child.hasExited) this.#end ??= { kind: 'killed', atMs: nowMs() };
+    this.#child.process.kill('SIGKILL');
     await this.#exited;
     this.resume();
   }
@@ -97,11 +94,11 @@ export class WorkerProcess {
   async stop(withinMs: number): Promise<void> {
     this.resume();
     // A process that has already exited did not stop because we told it to.
-    this.#wasToldToStop = !this.#hasExited;
+    this.#wasToldToStop = !this.#child.hasExited;
     this.#send({ kind: 'stop' });
     const timer = setTimeout(() => {
       this.#fail(`was still running ${withinMs} ms after it was told to stop`);
-      this.#child.kill('SIGKILL');
+      this.#child.process.kill('SIGKILL');
     }, withinMs);
     await this.#exited;
     clearTimeout(timer);
@@ -109,15 +106,11 @@ export class WorkerProcess {
 
   /** The worker's record. Call this only after it has exited. */
   record(): WorkerRecord {
-    const { exitCode, signalCode } = this.#child;
+    const { exitCode, signalCode } = this.#child.process;
     const hasStopped = this.#wasToldToStop && exitCode === 0;
     if (this.#end === null && !hasStopped) this.#fail(`terminated by ${signalCode ?? `exit code ${exitCode}`}`);
     const end = this.#end ?? { kind: 'stopped' };
     return { name: this.name, events: readLog(this.job.log), pauses: this.#pauses, end };
-  }
-
-  get #hasExited(): boolean {
-    return this.#child.exitCode !== null || this.#child.signalCode !== null;
   }
 
   get #errorFile(): string {
@@ -126,7 +119,7 @@ export class WorkerProcess {
 
   #send(order: Order): void {
     // The process may exit at any moment. The exit listener reports that, so a failed send is ignored.
-    if (this.#child.connected) this.#child.send(order, () => {});
+    this.#child.send(order).catch(() => {});
   }
 
   #fail(reason: string): void {
