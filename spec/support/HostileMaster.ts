@@ -1,5 +1,5 @@
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { parseReply } from './resp';
+import { parseReply, replyEnd } from './resp';
 
 /** Chooses the reply to a command: bytes to send, `close` to disconnect, or null for the genuine reply. */
 export type ReplyScript = (command: string, index: number) => Buffer | 'close' | null;
@@ -77,7 +77,7 @@ export class HostileMaster {
     let unread = Buffer.alloc(0);
     upstream.on('data', (chunk) => {
       unread = Buffer.concat([unread, chunk]);
-      for (let end = endOfReply(unread, 0); end !== null; end = endOfReply(unread, 0)) {
+      for (let end = replyEnd(unread, 0); end !== null; end = replyEnd(unread, 0)) {
         const reply = unread.subarray(0, end);
         unread = unread.subarray(end);
         // A push message is not a reply, except as the reply to SUBSCRIBE. It is passed on unchanged.
@@ -96,20 +96,4 @@ export class HostileMaster {
     socket.on('error', () => {});
     socket.on('close', () => this.#sockets.delete(socket));
   }
-}
-
-/** @returns the end of a RESP2 or RESP3 reply; null while the reply is incomplete. */
-function endOfReply(bytes: Buffer, start: number): number | null {
-  const lineEnd = bytes.indexOf('\r\n', start);
-  if (lineEnd < 0) return null;
-  const type = String.fromCharCode(bytes[start] ?? 0);
-  const length = Number(bytes.toString('latin1', start + 1, lineEnd));
-  let end: number | null = lineEnd + 2;
-  if ('$=!'.includes(type)) {
-    if (length >= 0) end += length + 2;
-    return end <= bytes.length ? end : null;
-  }
-  const items = '*~>'.includes(type) ? length : type === '%' ? 2 * length : 0;
-  for (let item = 0; item < items && end !== null; item++) end = endOfReply(bytes, end);
-  return end;
 }
