@@ -1,5 +1,6 @@
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { connect, type Socket } from 'node:net';
+import { ProxyServer } from './ProxyServer';
 import { encodeCommand } from './resp';
 
 /** The end of the reply to the PING that follows HELLO on a moved connection. */
@@ -9,23 +10,18 @@ const PONG = '+PONG\r\n';
  * A proxy that keeps its clients connected while it moves them to another server, as some hosted services do in a
  * failover.
  */
-export class StickyProxy {
+export class StickyProxy extends ProxyServer {
   /** Changes the bytes that the server sends before the client gets them. */
   rewrite = (chunk: Buffer): Buffer => chunk;
   /** The connection to the server, for each client. */
   readonly #upstreams = new Map<Socket, Socket>();
-  readonly #server = createServer({ noDelay: true }, (client) => this.#serve(client));
 
-  private constructor(private targetPort: number) {}
-
-  static async start(targetPort: number): Promise<StickyProxy> {
-    const proxy = new StickyProxy(targetPort);
-    await once(proxy.#server.listen(0, '127.0.0.1'), 'listening');
-    return proxy;
+  private constructor(private targetPort: number) {
+    super();
   }
 
-  get port(): number {
-    return (this.#server.address() as AddressInfo).port;
+  static start(targetPort: number): Promise<StickyProxy> {
+    return new StickyProxy(targetPort).listen();
   }
 
   /** Moves all clients to another server. Commands that the previous server has not answered yet get no reply. */
@@ -41,15 +37,9 @@ export class StickyProxy {
     }
   }
 
-  async close(): Promise<void> {
-    const closed = once(this.#server.close(), 'close');
-    for (const client of this.#upstreams.keys()) client.destroy();
-    await closed;
-  }
-
-  #serve(client: Socket): void {
+  protected serve(client: Socket): void {
     this.#link(client, this.#connect());
-    client.on('error', () => {});
+    this.track(client);
     client.on('data', (chunk) => this.#upstreams.get(client)?.write(chunk));
     client.on('close', () => {
       this.#upstreams.get(client)?.destroy();

@@ -1,5 +1,5 @@
-import { once } from 'node:events';
-import { createServer, type Server, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
+import { ProxyServer } from '../ProxyServer';
 import { TcpLink, type LaneMode, type LinkModes } from '../TcpLink';
 
 /** The offset of the sender's node id in the header of a cluster bus message. */
@@ -12,34 +12,24 @@ const modesOf = (mode: LaneMode): LinkModes => ({ up: mode, down: mode });
  * A proxy in front of one node's cluster bus. Each pair of nodes has a link in both directions, so isolating a node
  * requires every proxy to know which node is at the other end of each link.
  */
-export class BusProxy {
+export class BusProxy extends ProxyServer {
   /** The open links, with the id of the node at the other end. */
   private readonly links = new Map<TcpLink, string>();
 
   private constructor(
-    private readonly server: Server,
     private readonly targetPort: number,
     private readonly isCut: (sender: string) => boolean,
-  ) {}
+  ) {
+    super({ allowHalfOpen: true });
+  }
 
   /**
    * Starts a proxy on a free port of 127.0.0.1.
    *
    * @param isCut whether messages between this node and the given sender are dropped
    */
-  static async start(targetPort: number, isCut: (sender: string) => boolean): Promise<BusProxy> {
-    const server = createServer({ allowHalfOpen: true, noDelay: true });
-    const proxy = new BusProxy(server, targetPort, isCut);
-    server.on('connection', (sender: Socket) => proxy.join(sender));
-    server.listen(0, '127.0.0.1');
-    await once(server, 'listening');
-    return proxy;
-  }
-
-  get port(): number {
-    const address = this.server.address();
-    if (address === null || typeof address === 'string') throw new Error('the proxy is closed');
-    return address.port;
+  static start(targetPort: number, isCut: (sender: string) => boolean): Promise<BusProxy> {
+    return new BusProxy(targetPort, isCut).listen();
   }
 
   /** Silently drops the traffic of the links that are now cut. */
@@ -52,14 +42,13 @@ export class BusProxy {
     for (const [link, sender] of this.links) if (this.isCut(sender)) link.cut();
   }
 
-  async close(): Promise<void> {
-    const closed = once(this.server, 'close');
-    this.server.close();
+  override async close(): Promise<void> {
+    const closed = super.close();
     for (const link of this.links.keys()) link.cut();
     await closed;
   }
 
-  private join(sender: Socket): void {
+  protected serve(sender: Socket): void {
     // The first message waits until its sender is known.
     const link = new TcpLink(sender, { host: '127.0.0.1', port: this.targetPort }, modesOf({ kind: 'hold' }));
     this.links.set(link, '');
