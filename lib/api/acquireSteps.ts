@@ -10,10 +10,10 @@ import type { Lease } from '../lease/Lease';
 import { type TracedWait, traceWait } from '../observe/telemetry';
 import { EXCLUSIVE } from '../protocol/lockKinds';
 import { checkSelfWait, isOnBehalfOfHolder, reenterEnclosing, type ReentryPolicy } from '../reentrancy/nestedCalls';
-import { checkRequest } from './acquireRequest';
+import { checkRequest } from './arguments/acquireRequest';
 import { type ObservedLock, reportingFailure } from './failures';
-import type { Lifecycle } from './Lifecycle';
-import type { Session } from './Session';
+import type { Lifecycle } from './session/Lifecycle';
+import type { Session } from './session/Session';
 
 /**
  * The entry of every acquire call of `RedisLock`, `Locker` and the drop-in class. It traces the call's steps, and reports

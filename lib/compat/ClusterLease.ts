@@ -5,7 +5,7 @@
  * The quorum lock is always acquired and extended first, and released last. Hosts that run this library therefore
  * queue for the quorum lock, and compete for the plain keys only with `redlock`. The lease is valid while both parts are.
  */
-import type { Session } from '../api/Session';
+import type { Session } from '../api/session/Session';
 import type { CancelSignal } from '../contract/CancelSignal';
 import { lockLostError } from '../contract/errors';
 import type { Lease } from '../lease/Lease';

@@ -3,7 +3,7 @@ import { IN_QUOTES, configError, REMOVE_QUOTES } from '../contract/configErrors'
 import { type ConfigSource, isRedisClient } from '../contract/ConfigParams';
 import { plainObjectKeys } from '../contract/Context';
 import { ErrorCode } from '../contract/ErrorCode';
-import { URI_SCHEME_PATTERN } from './redisUri';
+import { URI_SCHEME_PATTERN } from './uri/redisUri';
 
 /** Says why a string is not a URI, without quoting it. */
 export function describeNonUri(text: string, remedy: string): string {

@@ -4,7 +4,7 @@
  */
 
 import type { Lease, RedisLock } from '../../lib';
-import { Session } from '../../lib/api/Session';
+import { Session } from '../../lib/api/session/Session';
 import type { Grant, QuorumLock } from '../../lib/quorum/QuorumLock';
 
 /** The lock of each lease. It has the token and, for a semaphore, the key of the permit. */

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { buildAcquireRequest } from '../../../lib/api/acquireRequest';
+import { buildAcquireRequest } from '../../../lib/api/arguments/acquireRequest';
 
 describe('An acquire request', () => {
   it('has its TTL capped by maxHold', () => {

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { addressOf, formatHostAndPort } from '../../../lib/config/MasterEndpoint';
-import { parseUri, type RedisUri } from '../../../lib/config/redisUri';
+import { parseUri, type RedisUri } from '../../../lib/config/uri/redisUri';
 import { configErrorOf } from '../../support/configErrorOf';
 
 const locationOf = (target: RedisUri['target']): string =>

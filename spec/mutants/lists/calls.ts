@@ -4,7 +4,7 @@ import type { Mutant } from '../Mutant';
 export const CALL_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a second close returns while a holder is still working',
-    file: 'lib/api/Lifecycle.ts',
+    file: 'lib/api/session/Lifecycle.ts',
     text: "if (state.kind === 'closing') return state.closed;",
     replacement: "if (state.kind === 'closing') return;",
     spec: 'spec/lifecycle/close-callbacks.spec.ts',

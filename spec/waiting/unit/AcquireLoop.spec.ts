@@ -3,7 +3,7 @@ import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import type { RedisLock } from '../../../lib';
 import { AcquireLoop } from '../../../lib/acquire/AcquireLoop';
 import type { AcquireSession } from '../../../lib/acquire/AcquireSession';
-import { buildAcquireRequest } from '../../../lib/api/acquireRequest';
+import { buildAcquireRequest } from '../../../lib/api/arguments/acquireRequest';
 import type { LeaseOptions } from '../../../lib/api/options';
 import type { FailedAttempt } from '../../../lib/quorum/QuorumLock';
 import type { Vote } from '../../../lib/quorum/Votes';

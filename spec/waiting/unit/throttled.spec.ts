@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { spy, stub } from 'sinon';
 import { AcquireLoop } from '../../../lib/acquire/AcquireLoop';
 import type { AcquireSession } from '../../../lib/acquire/AcquireSession';
-import { buildAcquireRequest } from '../../../lib/api/acquireRequest';
+import { buildAcquireRequest } from '../../../lib/api/arguments/acquireRequest';
 import { LONG } from '../../support/until';
 import { stubSession } from './stubSession';
 

@@ -1,11 +1,11 @@
 /** Tells known keys from unknown ones, and works out what an unknown key was meant to be. */
-import { configError } from '../contract/configErrors';
-import { ErrorCode } from '../contract/ErrorCode';
-import { printable } from '../contract/printable';
-import { authKeyOf } from './credentials';
-import { KNOWN_OPTIONS, OPTION_KEYS, SAFETY_DEFAULTS } from './LockOptions';
-import { letterDistance, normalizeKey, type Section } from './Section';
-import { isTlsFlag } from './tls';
+import { configError } from '../../contract/configErrors';
+import { ErrorCode } from '../../contract/ErrorCode';
+import { printable } from '../../contract/printable';
+import { authKeyOf } from '../credentials';
+import { KNOWN_OPTIONS, OPTION_KEYS, SAFETY_DEFAULTS } from '../LockOptions';
+import { letterDistance, normalizeKey, type Section } from '../Section';
+import { isTlsFlag } from '../tls/tls';
 
 /**
  * Matches a key inside a list-valued setting, such as `cluster.0.host` or `tls.ca.1`, and captures the setting's name.

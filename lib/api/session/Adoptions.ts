@@ -2,17 +2,17 @@
  * `adoptLease`: takes over a lock that another lease has handed over. An adoption is an extension that also replaces the
  * lock's token with a new one, so that only one of several processes with the same hand-over can succeed.
  */
-import type { AcquireSession } from '../acquire/AcquireSession';
-import type { ContextLike } from '../contract/Context';
-import { closedError, lockLostError } from '../contract/errors';
-import type { Lease } from '../lease/Lease';
-import type { LeaseHandover } from '../lease/leaseData';
-import type { LeasePolicy } from '../lease/LeasePolicy';
-import { lockNameOf } from '../protocol/lockKinds';
-import { lockNoQuorumError, toMasterReport } from '../quorum/noQuorum';
-import type { QuorumLock } from '../quorum/QuorumLock';
-import { withRoundCapacity } from '../quorum/limits/RoundLimiter';
-import { InFlight } from '../runtime/InFlight';
+import type { AcquireSession } from '../../acquire/AcquireSession';
+import type { ContextLike } from '../../contract/Context';
+import { closedError, lockLostError } from '../../contract/errors';
+import type { Lease } from '../../lease/Lease';
+import type { LeaseHandover } from '../../lease/leaseData';
+import type { LeasePolicy } from '../../lease/LeasePolicy';
+import { lockNameOf } from '../../protocol/lockKinds';
+import { lockNoQuorumError, toMasterReport } from '../../quorum/noQuorum';
+import type { QuorumLock } from '../../quorum/QuorumLock';
+import { withRoundCapacity } from '../../quorum/limits/RoundLimiter';
+import { InFlight } from '../../runtime/InFlight';
 
 export class Adoptions {
   /**

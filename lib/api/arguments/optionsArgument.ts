@@ -3,10 +3,10 @@
  * Map there. Such objects have no enumerable properties, so they would otherwise count as "no options" without a word.
  */
 import { types } from 'node:util';
-import { letterDistance } from '../config/Section';
-import { type ContextLike, plainObjectKeys } from '../contract/Context';
-import { sharedSymbol } from '../contract/copies';
-import { printable } from '../contract/printable';
+import { letterDistance } from '../../config/Section';
+import { type ContextLike, plainObjectKeys } from '../../contract/Context';
+import { sharedSymbol } from '../../contract/copies';
+import { printable } from '../../contract/printable';
 import { findCloseOptions, isAbortSignal, OPTION_NAMES, type CallWithOptions } from './checkOptions';
 
 /** Names the method of `Lock` that warns of a misused call. A symbol cannot clash with a member of a user's subclass. */

@@ -1,6 +1,6 @@
 /** Determines which database an injected client is using, which may differ from the one in its options. */
-import { STOP_FIRST } from '../contract/remedies';
-import { withTimeout } from '../runtime/sleep';
+import { STOP_FIRST } from '../../contract/remedies';
+import { withTimeout } from '../../runtime/sleep';
 import { isCluster, readClientSettings } from './clientSettings';
 import { isSentinelClient } from './sentinelClient';
 

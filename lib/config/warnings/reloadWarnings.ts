@@ -2,7 +2,7 @@
  * Reports credentials and certificates that cannot be reloaded. A connection then goes on with the previous ones, so
  * without a warning, nobody would notice until those expire, and the server's error would not name the cause.
  */
-import type { TlsSettings } from './MasterEndpoint';
+import type { TlsSettings } from '../MasterEndpoint';
 
 export type Warn = (message: string) => void;
 

@@ -1,13 +1,13 @@
 /** Lets an application pass the options that it has for `ioredis` or `redis` (node-redis) as a connection. */
 import { resolve } from 'node:path';
-import type { ConfigSource } from '../contract/ConfigParams';
-import { plainObjectKeys } from '../contract/Context';
-import { CONNECTION_KEYS, SERVER_LIST_KEYS } from './ConnectionConfig';
-import { CREDENTIAL_KEYS } from './credentials';
-import { KNOWN_OPTIONS } from './LockOptions';
-import { Section } from './Section';
-import { isKnown } from './spelling';
-import { TLS_KEYS } from './tls';
+import type { ConfigSource } from '../../contract/ConfigParams';
+import { plainObjectKeys } from '../../contract/Context';
+import { CONNECTION_KEYS, SERVER_LIST_KEYS } from '../ConnectionConfig';
+import { CREDENTIAL_KEYS } from '../credentials';
+import { KNOWN_OPTIONS } from '../LockOptions';
+import { Section } from '../Section';
+import { isKnown } from '../warnings/spelling';
+import { TLS_KEYS } from '../tls/tls';
 
 /** Matches the path of a section that may hold the options of a client. */
 const OPTIONS_PATH = /^(?:(?:options|connection|connections(?:\.[^.]+)?)\.)?(?:(?:socket|redis|\w+Options)\.)?$/;

@@ -2,9 +2,9 @@
  * Detects an application that creates a `RedisLock` for each request, or on each hot reload, and never closes it. Each
  * instance has its own connections, so the server would eventually refuse all of its clients.
  */
-import type { ConnectionConfig } from '../config/ConnectionConfig';
-import { formatHostAndPort, type MasterEndpoint } from '../config/MasterEndpoint';
-import type { MasterSet } from '../quorum/MasterSet';
+import type { ConnectionConfig } from '../../config/ConnectionConfig';
+import { formatHostAndPort, type MasterEndpoint } from '../../config/MasterEndpoint';
+import type { MasterSet } from '../../quorum/MasterSet';
 
 /** A service needs one instance or a few. The smallest plans of hosted services allow about 20 connections. */
 const WARNING_THRESHOLD = 10;

@@ -5,10 +5,10 @@
  * unread and causes a warning, so that a configuration that works for the client is not refused.
  */
 import { X509Certificate } from 'node:crypto';
-import type { UnreadFunctions } from './clientOptions';
-import type { ConnectionConfig } from './ConnectionConfig';
-import { parseHost } from './redisUri';
-import type { Section } from './Section';
+import type { UnreadFunctions } from '../clients/clientOptions';
+import type { ConnectionConfig } from '../ConnectionConfig';
+import { parseHost } from '../uri/redisUri';
+import type { Section } from '../Section';
 import { type IdentityCheck, withIdentityCheck } from './tls';
 
 /**

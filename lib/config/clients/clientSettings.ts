@@ -4,9 +4,9 @@
  */
 import dns from 'node:dns';
 import type { LookupFunction } from 'node:net';
-import { configError, USE_REDIS_URI } from '../contract/configErrors';
-import { formatHostAndPort, type HostAndPort } from './MasterEndpoint';
-import { URI_SCHEME_PATTERN, parseUri } from './redisUri';
+import { configError, USE_REDIS_URI } from '../../contract/configErrors';
+import { formatHostAndPort, type HostAndPort } from '../MasterEndpoint';
+import { URI_SCHEME_PATTERN, parseUri } from '../uri/redisUri';
 import { isSentinelClient, sentinelOptions } from './sentinelClient';
 
 export type Maybe<T> = T | null | undefined;

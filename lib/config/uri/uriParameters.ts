@@ -3,7 +3,7 @@
  * lets services in several languages share one URI. Errors quote neither names nor values, because an unencoded `?` in
  * a password makes the rest of the password look like a query string.
  */
-import { configError } from '../contract/configErrors';
+import { configError } from '../../contract/configErrors';
 
 /** The settings that a query string gives, under the keys that a connection section uses for them. */
 export interface UriParameters {

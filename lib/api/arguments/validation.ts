@@ -1,12 +1,12 @@
 /** Validates keys: their type, their size, and that they do not collide with the library's own names in Redis. */
 import { type ApplicationException, BadRequestException } from 'pip-services4-commons-node';
-import type { LockOptions } from '../config/LockOptions';
-import { toDisplayText, badArgumentError, checkTtl } from '../contract/argumentChecks';
-import { type ContextLike, traceIdOf } from '../contract/Context';
-import { ErrorCode } from '../contract/ErrorCode';
-import { quoteKey } from '../contract/printable';
-import type { LeaseHandover } from '../lease/leaseData';
-import { GUARD_KEY, QUEUE_PREFIX, PROBE_KEY_PREFIX, PERMIT_INFIX, RUN_MARKER_SUFFIX } from '../storage/constants';
+import type { LockOptions } from '../../config/LockOptions';
+import { toDisplayText, badArgumentError, checkTtl } from '../../contract/argumentChecks';
+import { type ContextLike, traceIdOf } from '../../contract/Context';
+import { ErrorCode } from '../../contract/ErrorCode';
+import { quoteKey } from '../../contract/printable';
+import type { LeaseHandover } from '../../lease/leaseData';
+import { GUARD_KEY, QUEUE_PREFIX, PROBE_KEY_PREFIX, PERMIT_INFIX, RUN_MARKER_SUFFIX } from '../../storage/constants';
 
 const MAX_KEY_BYTES = 64 * 1024;
 

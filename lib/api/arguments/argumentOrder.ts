@@ -3,12 +3,12 @@
  * methods that acquire a lock reject a call without one, and the others accept it.
  */
 import { BadRequestException, ConfigException } from 'pip-services4-commons-node';
-import { toDisplayText } from '../contract/argumentChecks';
-import { type ContextLike, plainObjectKeys, traceIdOf } from '../contract/Context';
-import { ErrorCode } from '../contract/ErrorCode';
-import { printable, quoteKey } from '../contract/printable';
-import type { LeaseHandover } from '../lease/leaseData';
-import type { AdoptOptions } from './options';
+import { toDisplayText } from '../../contract/argumentChecks';
+import { type ContextLike, plainObjectKeys, traceIdOf } from '../../contract/Context';
+import { ErrorCode } from '../../contract/ErrorCode';
+import { printable, quoteKey } from '../../contract/printable';
+import type { LeaseHandover } from '../../lease/leaseData';
+import type { AdoptOptions } from '../options';
 import { checkKeys } from './validation';
 
 /** The correct form of each call, and whether it takes a list of keys. */

@@ -1,6 +1,6 @@
 /** Parses Redis URIs and `host:port` addresses. Errors never quote a URI, because any part of it may be a password. */
 import { isIPv6 } from 'node:net';
-import { IN_QUOTES, configError, invalidValueError, REMOVE_QUOTES, USE_REDIS_URI } from '../contract/configErrors';
+import { IN_QUOTES, configError, invalidValueError, REMOVE_QUOTES, USE_REDIS_URI } from '../../contract/configErrors';
 import {
   clusterTarget,
   formatHostAndPort,
@@ -9,7 +9,7 @@ import {
   type RedisTarget,
   Secret,
   type SentinelGroup,
-} from './MasterEndpoint';
+} from '../MasterEndpoint';
 import { readUriParameters, type UriParameters } from './uriParameters';
 
 export const DEFAULT_PORT = 6379;

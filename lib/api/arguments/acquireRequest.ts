@@ -1,13 +1,13 @@
 /** Turns the validated arguments of a call into the `AcquireRequest` that the layers below work with. */
-import type { AcquireRequest } from '../acquire/AcquireRequest';
-import type { LockOptions } from '../config/LockOptions';
-import { checkTtl, isPresent } from '../contract/argumentChecks';
-import type { ContextLike } from '../contract/Context';
-import type { LeasePolicy } from '../lease/LeasePolicy';
-import type { LockKind } from '../protocol/lockKinds';
-import { holderChainOf } from '../reentrancy/holderChain';
+import type { AcquireRequest } from '../../acquire/AcquireRequest';
+import type { LockOptions } from '../../config/LockOptions';
+import { checkTtl, isPresent } from '../../contract/argumentChecks';
+import type { ContextLike } from '../../contract/Context';
+import type { LeasePolicy } from '../../lease/LeasePolicy';
+import type { LockKind } from '../../protocol/lockKinds';
+import { holderChainOf } from '../../reentrancy/holderChain';
 import { badOptionError, parseLockKind } from './checkOptions';
-import type { LeaseOptions } from './options';
+import type { LeaseOptions } from '../options';
 import { checkReservedNames, checkReservedSuffixes } from './validation';
 
 /**

@@ -1,12 +1,12 @@
 /** Describes known settings that are overridden, are empty or contain stray characters, for the log. */
 import { StringConverter } from 'pip-services4-commons-node';
-import { IN_QUOTES } from '../contract/configErrors';
-import { type ConfigSource, flattenSettings } from '../contract/ConfigParams';
-import { printable } from '../contract/printable';
-import { STOP_FIRST } from '../contract/remedies';
-import { SAFETY_DEFAULTS } from './LockOptions';
-import { labelOf, type MasterEndpoint } from './MasterEndpoint';
-import type { Section } from './Section';
+import { IN_QUOTES } from '../../contract/configErrors';
+import { type ConfigSource, flattenSettings } from '../../contract/ConfigParams';
+import { printable } from '../../contract/printable';
+import { STOP_FIRST } from '../../contract/remedies';
+import { SAFETY_DEFAULTS } from '../LockOptions';
+import { labelOf, type MasterEndpoint } from '../MasterEndpoint';
+import type { Section } from '../Section';
 
 /** Returns a warning for each whole connection or credential that has no effect. */
 export function ignoredSectionWarnings(

@@ -5,12 +5,12 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { promises as files } from 'node:fs';
 import { createSecureContext } from 'node:tls';
-import { configError, PASS_THE_CLIENT } from '../contract/configErrors';
-import { ErrorCode } from '../contract/ErrorCode';
-import { clientOnlyNameOf } from './clientOnlySettings';
-import type { TlsSettings } from './MasterEndpoint';
-import { parseHost, type RedisUri } from './redisUri';
-import { Section, normalizeKey, wordsOf } from './Section';
+import { configError, PASS_THE_CLIENT } from '../../contract/configErrors';
+import { ErrorCode } from '../../contract/ErrorCode';
+import { clientOnlyNameOf } from '../clients/clientOnlySettings';
+import type { TlsSettings } from '../MasterEndpoint';
+import { parseHost, type RedisUri } from '../uri/redisUri';
+import { Section, normalizeKey, wordsOf } from '../Section';
 
 export const CHECK_PEM = 'Check that the certificates and keys are complete and in PEM format';
 

@@ -1,8 +1,8 @@
 /** Warns, once for each session and cause, of a TTL that is unsafe or probably a mistake. */
-import type { LockOptions } from '../config/LockOptions';
-import type { ContextLike } from '../contract/Context';
-import { RUN_MARKER_SUFFIX } from '../storage/constants';
-import type { MasterSet } from '../quorum/MasterSet';
+import type { LockOptions } from '../../config/LockOptions';
+import type { ContextLike } from '../../contract/Context';
+import { RUN_MARKER_SUFFIX } from '../../storage/constants';
+import type { MasterSet } from '../../quorum/MasterSet';
 
 interface WarningSession {
   readonly options: LockOptions;

@@ -17,21 +17,21 @@
  * then goes on without them, so that a later call finds the lock open. Only the call that starts the very first opening is
  * exempt until that is overdue, because Redis may be starting together with the application.
  */
-import { CallBudget } from '../acquire/CallBudget';
-import type { LockConfig } from '../config/LockConfig';
-import type { CancelSignal } from '../contract/CancelSignal';
-import type { ContextLike } from '../contract/Context';
-import { isLockError } from '../contract/ErrorCode';
-import { closedError, notOpenedError } from '../contract/errors';
-import type { IReferences } from '../contract/References';
-import { GaugePublisher } from '../observe/GaugePublisher';
-import type { OpenProgress } from '../quorum/MasterSet';
-import { isTransientOpenError } from '../quorum/openErrors';
-import type { Sleeper } from '../quorum/QuorumRecovery';
-import { runDetached } from '../runtime/detached';
-import { TimerOrigin } from '../runtime/lostTimers';
-import { sleep, untilAborted } from '../runtime/sleep';
-import { WakeableTimer } from '../runtime/WakeableTimer';
+import { CallBudget } from '../../acquire/CallBudget';
+import type { LockConfig } from '../../config/LockConfig';
+import type { CancelSignal } from '../../contract/CancelSignal';
+import type { ContextLike } from '../../contract/Context';
+import { isLockError } from '../../contract/ErrorCode';
+import { closedError, notOpenedError } from '../../contract/errors';
+import type { IReferences } from '../../contract/References';
+import { GaugePublisher } from '../../observe/GaugePublisher';
+import type { OpenProgress } from '../../quorum/MasterSet';
+import { isTransientOpenError } from '../../quorum/openErrors';
+import type { Sleeper } from '../../quorum/QuorumRecovery';
+import { runDetached } from '../../runtime/detached';
+import { TimerOrigin } from '../../runtime/lostTimers';
+import { sleep, untilAborted } from '../../runtime/sleep';
+import { WakeableTimer } from '../../runtime/WakeableTimer';
 import { openSession } from './openSession';
 import type { Session } from './Session';
 import { type LockStatus, NOT_OPEN_STATUS } from './status';

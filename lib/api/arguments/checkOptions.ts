@@ -7,15 +7,15 @@ import {
   isPresent,
   MIN_TTL_MS,
   toDisplayText,
-} from '../contract/argumentChecks';
-import { type ContextLike, plainObjectKeys, traceIdOf } from '../contract/Context';
-import { OTHER_VERSION } from '../contract/copies';
-import { ErrorCode } from '../contract/ErrorCode';
-import { printable } from '../contract/printable';
-import type { Lease } from '../lease/Lease';
-import { EXCLUSIVE, type LockKind, MAX_PERMITS, READER, semaphoreOf } from '../protocol/lockKinds';
-import { holderChainOf } from '../reentrancy/holderChain';
-import type { CloseOptions, LeaseOptions, LockerOptions, TryLeaseOptions } from './options';
+} from '../../contract/argumentChecks';
+import { type ContextLike, plainObjectKeys, traceIdOf } from '../../contract/Context';
+import { OTHER_VERSION } from '../../contract/copies';
+import { ErrorCode } from '../../contract/ErrorCode';
+import { printable } from '../../contract/printable';
+import type { Lease } from '../../lease/Lease';
+import { EXCLUSIVE, type LockKind, MAX_PERMITS, READER, semaphoreOf } from '../../protocol/lockKinds';
+import { holderChainOf } from '../../reentrancy/holderChain';
+import type { CloseOptions, LeaseOptions, LockerOptions, TryLeaseOptions } from '../options';
 
 const ADOPT_OPTIONS = ['autoRenew', 'maxHold'];
 const HOLD_OPTIONS = [...ADOPT_OPTIONS, 'fencing', 'within'];

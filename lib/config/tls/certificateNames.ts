@@ -1,7 +1,7 @@
 /** Decides which names the certificate of a server may carry if a cluster or Sentinels have announced that server. */
 import { isIP } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
-import type { HostAndPort, TlsSettings } from './MasterEndpoint';
+import type { HostAndPort, TlsSettings } from '../MasterEndpoint';
 
 /**
  * Lets a server that is announced by IP address present a certificate for one of the configured host names. Hosted

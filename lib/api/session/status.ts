@@ -1,7 +1,7 @@
 /** The result of `getStatus()`: what one `RedisLock` knows about its masters, its locks and its waiting calls. */
-import type { LeaseStatus } from '../lease/leaseData';
-import type { Master } from '../master/Master';
-import { isReconnecting, type MasterState } from '../master/MasterState';
+import type { LeaseStatus } from '../../lease/leaseData';
+import type { Master } from '../../master/Master';
+import { isReconnecting, type MasterState } from '../../master/MasterState';
 
 /** What this process knows about one Redis master. */
 export interface MasterStatus {

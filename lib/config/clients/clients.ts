@@ -1,9 +1,9 @@
 /** Lets an application pass its own Redis client instead of an address. The lock copies the client's settings. */
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
-import { configError } from '../contract/configErrors';
-import { type ConfigSource, isRedisClient } from '../contract/ConfigParams';
-import { printable } from '../contract/printable';
-import { withTimeout } from '../runtime/sleep';
+import { configError } from '../../contract/configErrors';
+import { type ConfigSource, isRedisClient } from '../../contract/ConfigParams';
+import { printable } from '../../contract/printable';
+import { withTimeout } from '../../runtime/sleep';
 import {
   type CredentialsProvider,
   type Maybe,
@@ -21,12 +21,12 @@ import {
   type RedisTarget,
   Secret,
   type TlsSettings,
-} from './MasterEndpoint';
-import { type ClientTimeouts, MAX_OPTION_VALUE } from './LockOptions';
-import { DEFAULT_PORT, DEFAULT_SENTINEL_PORT } from './redisUri';
+} from '../MasterEndpoint';
+import { type ClientTimeouts, MAX_OPTION_VALUE } from '../LockOptions';
+import { DEFAULT_PORT, DEFAULT_SENTINEL_PORT } from '../uri/redisUri';
 import { type SelectedDatabase, selectedDatabase } from './selectedDatabase';
 import { isSentinelClient, loadSentinelOptions } from './sentinelClient';
-import { withTlsError, CHECK_PEM } from './tls';
+import { withTlsError, CHECK_PEM } from '../tls/tls';
 
 /**
  * An application's Redis client, whose settings the lock copies for a connection of its own. The application may change
