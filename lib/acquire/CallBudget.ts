@@ -25,7 +25,7 @@
  * All points in time are in ms on the monotonic clock.
  */
 import type { LockOptions } from '../config/LockOptions';
-import { MAX_SILENCE_FACTOR } from '../master/connection/Deadlines';
+import { MAX_SILENCE_FACTOR } from '../master/connection/CommandDeadlines';
 import type { ThrottledCall } from '../quorum/limits/AttemptThrottle';
 import type { Outage } from '../quorum/Outage';
 import { MAX_BACKOFF_MS } from '../runtime/Backoff';

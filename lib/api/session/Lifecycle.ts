@@ -27,7 +27,7 @@ import type { IReferences } from '../../contract/References';
 import { GaugePublisher } from '../../observe/GaugePublisher';
 import type { OpenProgress } from '../../quorum/MasterSet';
 import { isTransientOpenError } from '../../quorum/openErrors';
-import type { Sleeper } from '../../quorum/QuorumRecovery';
+import type { Sleeper } from '../../quorum/RecoveryWatcher';
 import { runDetached } from '../../runtime/detached';
 import { TimerOrigin } from '../../runtime/lostTimers';
 import { sleep, untilAborted } from '../../runtime/sleep';

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { MasterError } from '../../../lib/master/errors';
 import type { Master } from '../../../lib/master/Master';
-import { StallGuard } from '../../../lib/quorum/StallGuard';
+import { ProcessStallGuard } from '../../../lib/quorum/ProcessStallGuard';
 import { blockEventLoop } from '../../support/block';
 import { until } from '../../support/until';
 
@@ -16,7 +16,7 @@ describe('The wait of calls for the recheck of a master', () => {
     };
     // From an immediate, the event loop goes on to its timers, then to its sockets, and then to the next immediate.
     await new Promise((resolve) => setImmediate(resolve));
-    new StallGuard([master as unknown as Master], 1, () => true).detectStall();
+    new ProcessStallGuard([master as unknown as Master], 1, () => true).detectStall();
     setImmediate(() => order.push('sockets read'));
     blockEventLoop(10);
     await until(() => order.length === 2, 'the wait has ended');

@@ -28,10 +28,10 @@ export const CONNECTION_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'after a stall, acquires count before all masters have replied',
-    file: 'lib/quorum/StallGuard.ts',
+    file: 'lib/quorum/ProcessStallGuard.ts',
     text: 'this.masters.some(isAwaited)',
     replacement: 'this.masters.every(isAwaited)',
-    spec: 'spec/connections/unit/StallGuard.spec.ts',
+    spec: 'spec/connections/unit/ProcessStallGuard.spec.ts',
     title: 'count only once the last master has replied',
   },
   {

@@ -1,13 +1,13 @@
 import { expect } from 'chai';
 import { useFakeTimers } from 'sinon';
-import { Deadlines } from '../../../lib/master/connection/Deadlines';
+import { CommandDeadlines } from '../../../lib/master/connection/CommandDeadlines';
 import { stallSafeTimer } from '../../../lib/runtime/Timer';
 
 describe('A timer that lets pending I/O be processed first', () => {
   const start: Readonly<Record<string, () => () => void>> = {
     'from stallSafeTimer': () => stallSafeTimer(10, () => {}),
-    'from Deadlines': () => {
-      const deadlines = new Deadlines(10, () => {});
+    'from CommandDeadlines': () => {
+      const deadlines = new CommandDeadlines(10, () => {});
       deadlines.onSent();
       return () => deadlines.clear();
     },

@@ -3,14 +3,14 @@ import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { MasterError } from '../../../lib/master/errors';
 import type { Master } from '../../../lib/master/Master';
 import { nonVotingState, type MasterState } from '../../../lib/master/MasterState';
-import { StallGuard } from '../../../lib/quorum/StallGuard';
+import { ProcessStallGuard } from '../../../lib/quorum/ProcessStallGuard';
 
 const TIMEOUT_MS = 500;
 
 describe('After a long stall in which a connection has died, acquires', () => {
   let time: SinonFakeTimers;
   let master: { state: MasterState };
-  let guard: StallGuard;
+  let guard: ProcessStallGuard;
 
   beforeEach(() => {
     time = useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
@@ -18,7 +18,7 @@ describe('After a long stall in which a connection has died, acquires', () => {
     const fake = { state: { kind: 'ready' } as const, revokeAdmission };
     master = fake;
     let hasStalled = true;
-    guard = new StallGuard([master as Master], TIMEOUT_MS, () => hasStalled);
+    guard = new ProcessStallGuard([master as Master], TIMEOUT_MS, () => hasStalled);
     guard.detectStall();
     hasStalled = false;
     time.tick(TIMEOUT_MS);
@@ -54,7 +54,7 @@ describe('After a long stall, acquires on several masters', () => {
       return master;
     });
     let hasStalled = true;
-    const guard = new StallGuard(masters as Master[], TIMEOUT_MS, () => hasStalled);
+    const guard = new ProcessStallGuard(masters as Master[], TIMEOUT_MS, () => hasStalled);
     guard.detectStall();
     hasStalled = false;
 

@@ -16,7 +16,7 @@ import { type Master, MAX_CALL_FACTOR } from '../master/Master';
 import { isStarting } from '../master/MasterState';
 import { stallSafeTimer } from '../runtime/Timer';
 
-export class StallGuard {
+export class ProcessStallGuard {
   /** When to stop waiting for masters that have not replied since a stall, on the monotonic clock. */
   #catchUpDeadlineMs: number | null = null;
   /** The errors with which rechecks took the votes away. A master's state has its error until the recheck ends. */

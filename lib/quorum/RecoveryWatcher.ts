@@ -18,7 +18,7 @@ export interface Sleeper {
   throwIfCancelled(): void;
 }
 
-export class QuorumRecovery {
+export class RecoveryWatcher {
   readonly #sleepers = new Set<Sleeper>();
 
   /**

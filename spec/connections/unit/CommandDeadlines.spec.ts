@@ -1,22 +1,22 @@
 import { expect } from 'chai';
 import { spy, useFakeTimers, type SinonFakeTimers, type SinonSpy } from 'sinon';
-import { Deadlines } from '../../../lib/master/connection/Deadlines';
+import { CommandDeadlines } from '../../../lib/master/connection/CommandDeadlines';
 
 const TIMEOUT_MS = 100;
 
-describe('Deadlines', () => {
+describe('CommandDeadlines', () => {
   let time: SinonFakeTimers;
   let onExpired: SinonSpy;
-  let deadlines: Deadlines;
+  let deadlines: CommandDeadlines;
 
   beforeEach(() => {
     time = useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
     onExpired = spy();
-    deadlines = new Deadlines(TIMEOUT_MS, onExpired);
+    deadlines = new CommandDeadlines(TIMEOUT_MS, onExpired);
   });
   afterEach(() => time.restore());
 
-  /** Counts the expirations after pending I/O, because `Deadlines` makes its final check only then. */
+  /** Counts the expirations after pending I/O, because `CommandDeadlines` makes its final check only then. */
   async function expirations(): Promise<number> {
     await new Promise((resolve) => setImmediate(resolve));
     return onExpired.callCount;
@@ -195,7 +195,7 @@ describe('Deadlines', () => {
     let drops: number;
     beforeEach(() => {
       drops = 0;
-      deadlines = new Deadlines(TIMEOUT_MS, (_, keepWaiting) =>
+      deadlines = new CommandDeadlines(TIMEOUT_MS, (_, keepWaiting) =>
         keepWaiting === null ? (drops += 1) : keepWaiting(new Error('overdue')),
       );
     });

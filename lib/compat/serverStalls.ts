@@ -18,7 +18,7 @@ const POLL_INTERVAL_MS = 50;
 const STALL_KINDS: readonly MasterErrorKind[] = ['timeout', 'late', 'unadmitted', 'loading'];
 
 /** The time that one call may spend on a stalled server, without using up its retries or reporting failed attempts. */
-export class StallBudget {
+export class ServerStallBudget {
   readonly #startedMs = performance.now();
 
   constructor(readonly timeoutMs: number) {}
@@ -39,7 +39,7 @@ export class StallBudget {
       try {
         return await operation();
       } catch (error) {
-        if (!this.#isSpent && isStall(error)) await sleep(POLL_INTERVAL_MS);
+        if (!this.#isSpent && isServerStall(error)) await sleep(POLL_INTERVAL_MS);
         else if (!(await waitForRetry(error))) throw error;
       }
     }
@@ -51,7 +51,7 @@ export class StallBudget {
 }
 
 /** Whether a call has failed because a server was slow or silent, rather than down. */
-export function isStall(error: unknown): boolean {
+export function isServerStall(error: unknown): boolean {
   if (!isLockError(error, 'NO_QUORUM')) return false;
   // An `open` that times out before the server's first reply has no cause.
   const cause: unknown = error.cause;

@@ -40,7 +40,7 @@ export type KeepWaiting = (error: Error) => void;
  */
 type ExpiryHandler = (hasRested: boolean, keepWaiting: KeepWaiting | null) => void;
 
-export class Deadlines {
+export class CommandDeadlines {
   /** The time of the latest reply, on the monotonic clock; null before the first one on this connection. */
   lastReplyMs: number | null = null;
   /** The start time of each command, oldest first. */
