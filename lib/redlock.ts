@@ -16,6 +16,8 @@ export {
   type RedlockSettings as Settings,
 } from './index';
 
-/** The vote of one client. No method returns it; it exists so that code that imports it from `redlock` still compiles. */
+/**
+ * The vote of one client. No method returns it; it exists so that code that imports it from `redlock` still compiles.
+ */
 export type ClientExecutionResult =
   { client: RedisClient; vote: 'for'; value: number } | { client: RedisClient; vote: 'against'; error: Error };

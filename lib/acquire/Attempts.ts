@@ -55,7 +55,9 @@ export class Attempts {
     this.#reservations = new KeyReservations(request.keys.length > 1);
   }
 
-  /** When the free keys that the masters have reserved for a multi-key call are given up. Infinity if there are none. */
+  /**
+   * When the free keys that the masters have reserved for a multi-key call are given up. Infinity if there are none.
+   */
   get reservedUntilMs(): number {
     return this.#reservations.reservedUntilMs;
   }
@@ -103,7 +105,10 @@ export class Attempts {
     return { kind: 'held', lease: this.#onGranted(result, startedMs) };
   }
 
-  /** A single attempt is never throttled: its caller must not wait, and must not be refused a free lock by healthy masters. */
+  /**
+   * A single attempt is never throttled: its caller must not wait, and must not be refused a free lock by healthy
+   * masters.
+   */
   #runThrottled(queueEntry: QueueEntry | null): Promise<AttemptResult> {
     const { throttle } = this.session;
     if (!throttle.isActive || this.#budget.isSingleAttempt) return this.#runRounds(queueEntry);
@@ -143,15 +148,15 @@ export class Attempts {
     const { throttle } = this.session;
     throttle.onRound(result, this.request.ttlMs);
     if (result.kind !== 'granted') this.#previousToken = result.token;
-    // In an overload, most calls want a free key, and their requests to leave wait queues that they never joined would keep
-    // the masters overloaded. If such a call was queued after all, `ReleaseListener` passes its reservation on.
+    // In an overload, most calls want a free key, and their requests to leave wait queues that they never joined would
+    // keep the masters overloaded. If such a call was queued after all, `ReleaseListener` passes its reservation on.
     const isLostInOverload = result.kind === 'no-quorum' && throttle.hasSeenOverload;
     if (queueEntry !== null && !isLostInOverload) this.waiter.queue.mayBeInWaitQueue = true;
   }
 
   /**
-   * A round that has timed out may still have written its token. After many timeouts, the deletion of that orphan has to
-   * wait for its turn, so the next round would be refused by the call's own token.
+   * A round that has timed out may still have written its token. After many timeouts, the deletion of that orphan has
+   * to wait for its turn, so the next round would be refused by the call's own token.
    */
   #deletePreviousToken(): void {
     if (this.#previousToken === undefined) return;
@@ -228,20 +233,22 @@ export class Attempts {
     if (!waitPolicy.refusalNeedsHolder || !this.#budget.canRetry) return;
     if (!masterVotes.some(({ vote }) => vote?.kind === 'none' && vote.error.kind === 'foreign-key')) return;
     const message =
-      `The lock ${quoteKeys(keys)} cannot be acquired, because its key holds data that is not a lock or never expires. ` +
-      'Check it with redis-cli, and use another key for this lock';
+      `The lock ${quoteKeys(keys)} cannot be acquired, because its key holds data that is not a lock or never ` +
+      'expires. Check it with redis-cli, and use another key for this lock';
     this.session.masterSet.warnOnce(message, message, context);
   }
 
-  /** Each process only asks for the permits up to its own count, so the highest count is the one that really applies. */
+  /**
+   * Each process only asks for the permits up to its own count, so the highest count is the one that really applies.
+   */
   #warnIfPermitCountsDiffer(masterVotes: readonly MasterVote[]): void {
     const { keys, kind } = this.request;
     for (const { vote } of masterVotes) {
       const otherCount = vote?.kind === 'taken' ? vote.semaphore?.permitCount : undefined;
       if (otherCount === undefined || otherCount === kind.permitCount) continue;
       const message =
-        `The semaphore "${printable(keys.join())}" has ${kind.permitCount} permits here, but another holder uses ${otherCount}. ` +
-        'The higher number applies, so use the same one everywhere';
+        `The semaphore "${printable(keys.join())}" has ${kind.permitCount} permits here, but another holder uses ` +
+        `${otherCount}. The higher number applies, so use the same one everywhere`;
       return this.session.masterSet.warnOnce(message, 'permit count');
     }
   }

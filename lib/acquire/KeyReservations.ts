@@ -1,9 +1,10 @@
 /**
  * Keeps a multi-key call from starving.
  *
- * A call that wants keys A and B, among callers that want only one each, may never find both free at once. So while it waits
- * for B, it asks the masters to reserve A. A reservation blocks others without doing any work, which is why it is short, and
- * why it is made only while the lock is changing hands: it would not help against a holder that keeps B for minutes.
+ * A call that wants keys A and B, among callers that want only one each, may never find both free at once. So while it
+ * waits for B, it asks the masters to reserve A. A reservation blocks others without doing any work, which is why it is
+ * short, and why it is made only while the lock is changing hands: it would not help against a holder that keeps B for
+ * minutes.
  *
  * This class also remembers whether the call has *yielded*: a master has refused it a free lock in favour of an earlier
  * waiter. Later attempts report that, so that no master refuses the call for this reason again. This applies to calls
@@ -60,8 +61,8 @@ export class KeyReservations {
   }
 
   /**
-   * Records a failed attempt. A reservation counts from the first attempt that met this holder, because otherwise every retry
-   * would prolong it.
+   * Records a failed attempt. A reservation counts from the first attempt that met this holder, because otherwise every
+   * retry would prolong it.
    *
    * @param hasYielded whether a master gave the free lock to an earlier waiter instead. A call yields only once
    */

@@ -1,8 +1,9 @@
 /**
  * Chooses which permit of a semaphore a call asks for.
  *
- * Each permit is an exclusive lock with a key of its own, and a call needs a quorum for one and the same permit. Counting
- * holders per master would not be safe: with two permits and three masters, three callers could each get two votes.
+ * Each permit is an exclusive lock with a key of its own, and a call needs a quorum for one and the same permit.
+ * Counting holders per master would not be safe: with two permits and three masters, three callers could each get two
+ * votes.
  */
 import { permitKey, permitNumberOf } from '../protocol/lockKinds';
 import type { MasterVote } from '../quorum/Votes';
@@ -50,8 +51,9 @@ export class PermitPicker {
 }
 
 /**
- * Whether some permit has no holder, because it is free on so many masters that the rest are not a quorum. One suggestion
- * proves nothing: a holder needs only a quorum, so its permit can look free on the other masters for as long as it is held.
+ * Whether some permit has no holder, because it is free on so many masters that the rest are not a quorum. One
+ * suggestion proves nothing: a holder needs only a quorum, so its permit can look free on the other masters for as long
+ * as it is held.
  */
 export function hasFreePermit(masterVotes: readonly MasterVote[], quorum: number): boolean {
   const suggestions = suggestedPermits(masterVotes);

@@ -1,6 +1,6 @@
 /**
- * Detects whether a contended lock is changing hands. A call without a timeout keeps waiting for as long as it is, and gives
- * up only if the same holders keep the lock for a whole retry window.
+ * Detects whether a contended lock is changing hands. A call without a timeout keeps waiting for as long as it is, and
+ * gives up only if the same holders keep the lock for a whole retry window.
  */
 import type { Contended } from '../protocol/acquire';
 import { RESERVED_PREFIX } from '../storage/constants';
@@ -10,8 +10,8 @@ import type { MasterVote } from '../quorum/Votes';
 type KeyChange = 'same' | 'changed' | 'free';
 
 /**
- * Each master is compared with its own previous reply, never with another master. Masters can disagree for a long time, for
- * example if one of them still has the key of a failed attempt, and that disagreement is not progress.
+ * Each master is compared with its own previous reply, never with another master. Masters can disagree for a long time,
+ * for example if one of them still has the key of a failed attempt, and that disagreement is not progress.
  */
 export class ProgressTracker {
   /** The last reply of each master, by its address. */
@@ -22,8 +22,8 @@ export class ProgressTracker {
   /**
    * Records the votes of a failed attempt.
    *
-   * @returns whether every key has made progress since the last time this returned true. A multi-key call gains nothing from
-   *   one key that changes hands while another stays held
+   * @returns whether every key has made progress since the last time this returned true. A multi-key call gains nothing
+   *   from one key that changes hands while another stays held
    */
   observeProgress(masterVotes: readonly MasterVote[]): boolean {
     const changesByMaster: (readonly KeyChange[])[] = [];
@@ -64,11 +64,12 @@ function isProgress(changes: readonly (KeyChange | undefined)[], hasUnknownMaste
 function compareReplies(current: Contended, previous: Contended): readonly KeyChange[] {
   const currentHolders = holdersByKey(current);
   const previousHolders = holdersByKey(previous);
-  // A reservation always expires, so a value without a TTL is application data that merely looks like one. The reply for a
-  // semaphore is different: it reports the TTL of a holder, and none if its permits are only reserved.
+  // A reservation always expires, so a value without a TTL is application data that merely looks like one. The reply
+  // for a semaphore is different: it reports the TTL of a holder, and none if its permits are only reserved.
   const isForeignData = current.remainingMs === null && current.semaphore === undefined;
   return currentHolders.map((holders, index) => {
-    // A key is reserved only between two holders. A call may hit that moment every time, and see the same reply every time.
+    // A key is reserved only between two holders. A call may hit that moment every time, and see the same reply every
+    // time.
     const isBetweenHolders = holders === RESERVED_PREFIX && !isForeignData;
     if (holders !== previousHolders[index] || isBetweenHolders) return 'changed';
     return holders === '' && currentHolders.length > 1 ? 'free' : 'same';

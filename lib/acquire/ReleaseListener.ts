@@ -19,7 +19,9 @@ import type { LocalQueues } from './LocalQueues';
 import { MAX_RETRY_DELAY_MS } from './RetryBackoff';
 import type { RetrySchedule } from './RetrySchedule';
 
-/** A queue entry outlives its waiter's next retry delay by this much, so that a late retry does not lose its position. */
+/**
+ * A queue entry outlives its waiter's next retry delay by this much, so that a late retry does not lose its position.
+ */
 const QUEUE_ENTRY_GRACE_MS = 1000;
 
 /** A request to leave the wait queues of some keys, which at least one master has not received. */
@@ -98,9 +100,9 @@ export class ReleaseListener {
   }
 
   /**
-   * Cancels surplus reservations after a caller has acquired a semaphore permit. Masters see releases in different orders,
-   * so they may have reserved other permits for this instance. Unless another local waiter can use those, they are passed
-   * on, because they would otherwise stay blocked until the reservations expire.
+   * Cancels surplus reservations after a caller has acquired a semaphore permit. Masters see releases in different
+   * orders, so they may have reserved other permits for this instance. Unless another local waiter can use those, they
+   * are passed on, because they would otherwise stay blocked until the reservations expire.
    */
   cancelOtherReservations(queue: LocalQueue, [held]: readonly string[]): void {
     if (queue.first !== null) return;
@@ -135,8 +137,8 @@ export class ReleaseListener {
   }
 
   /**
-   * Repeats the removals that a returning master has missed. This instance is subscribed there again, so the master would
-   * take its stale queue entries for live waiters and reserve keys for them.
+   * Repeats the removals that a returning master has missed. This instance is subscribed there again, so the master
+   * would take its stale queue entries for live waiters and reserve keys for them.
    */
   #repeatMissedRemovals(): void {
     for (const [name, { keys, waiterId, expiresAtMs }] of this.#missedRemovals) {
@@ -148,8 +150,8 @@ export class ReleaseListener {
   }
 
   /**
-   * Handles a notification, which has the form `[!]WAITER:KEY`. WAITER is the waiter id without the instance id. A leading
-   * `!` means that this instance is the runner-up: the key is reserved for the waiter ahead of it.
+   * Handles a notification, which has the form `[!]WAITER:KEY`. WAITER is the waiter id without the instance id. A
+   * leading `!` means that this instance is the runner-up: the key is reserved for the waiter ahead of it.
    */
   #onMessage(master: Master, message: string): void {
     const isRunnerUp = message.startsWith(RUNNER_UP_PREFIX);
@@ -167,7 +169,9 @@ export class ReleaseListener {
     queue?.first?.wake('ready');
   }
 
-  /** The id of a local queue in the masters' wait queues: the instance id, the queue's prefix, a space and the owner. */
+  /**
+   * The id of a local queue in the masters' wait queues: the instance id, the queue's prefix, a space and the owner.
+   */
   #waiterIdOf({ prefix }: LocalQueue): string {
     return `${this.#instanceId}${prefix} ${this.masterSet.owner}`;
   }

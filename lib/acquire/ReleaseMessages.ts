@@ -1,20 +1,26 @@
-/** Collects the release notifications that a local queue receives between two attempts, and says when to act on them. */
+/**
+ * Collects the release notifications that a local queue receives between two attempts, and says when to act on them.
+ */
 
 import { RESERVATION_MS } from '../storage/constants';
 import { mostCommon } from './mostCommon';
 
 /**
- * How long to wait for a quorum of notifications after the first one. The release reaches the masters at slightly different
- * times, so an immediate attempt would fail. Waiting for a quorum without a limit could take forever, because the other
- * masters may have another process at the head of their wait queue.
+ * How long to wait for a quorum of notifications after the first one. The release reaches the masters at slightly
+ * different times, so an immediate attempt would fail. Waiting for a quorum without a limit could take forever, because
+ * the other masters may have another process at the head of their wait queue.
  */
 const QUORUM_GRACE_MS = 3;
 
 /** Its collections are allocated on first use, because every lock has a queue and few are notified. */
 export class ReleaseMessages {
-  /** The key that each master has reserved for this process since the last attempt. For a semaphore, they can differ. */
+  /**
+   * The key that each master has reserved for this process since the last attempt. For a semaphore, they can differ.
+   */
   #reservedByMaster: Map<object, string> | null = null;
-  /** Every key that was reserved for this process and not yet passed on, including those from before the last attempt. */
+  /**
+   * Every key that was reserved for this process and not yet passed on, including those from before the last attempt.
+   */
   #reservedKeys: Set<string> | null = null;
   #firstMessageMs = Infinity;
   /** When the reservation for the waiter ahead of this process runs out, if this process is the runner-up. */
@@ -39,7 +45,9 @@ export class ReleaseMessages {
     this.#runnerUpDueMs = Infinity;
   }
 
-  /** Returns and forgets the keys that masters may still be reserving for this process, so that they can be passed on. */
+  /**
+   * Returns and forgets the keys that masters may still be reserving for this process, so that they can be passed on.
+   */
   takeReservedKeys(): ReadonlySet<string> {
     const keys = this.#reservedKeys ?? new Set<string>();
     this.#reservedKeys = null;

@@ -12,8 +12,8 @@ const MAX_BACKOFF_FACTOR = 2 ** 20;
 
 /**
  * The base delay is that of the `redlock` package: `retry_timeout`, plus or minus `retry_jitter`. The jitter keeps two
- * contenders from colliding again. A waiter that will be notified of a release backs off from there, because it retries only
- * in case a notification is lost or a waiter ahead of it has stalled.
+ * contenders from colliding again. A waiter that will be notified of a release backs off from there, because it retries
+ * only in case a notification is lost or a waiter ahead of it has stalled.
  */
 export class RetryBackoff {
   /** The current delay as a multiple of `retry_timeout`. */
@@ -27,7 +27,10 @@ export class RetryBackoff {
     return Math.max(2 * (this.options.retryTimeoutMs + this.options.retryJitterMs), doubledMs);
   }
 
-  /** Doubles the delay, up to `maxFactor` times `retry_timeout`. It never grows faster, or `maxNextDelayMs` would be wrong. */
+  /**
+   * Doubles the delay, up to `maxFactor` times `retry_timeout`. It never grows faster, or `maxNextDelayMs` would be
+   * wrong.
+   */
   increase(maxFactor = MAX_BACKOFF_FACTOR): void {
     this.#factor = Math.min(2 * this.#factor, maxFactor);
   }

@@ -1,6 +1,6 @@
 /**
- * Finds the refusals that show no other holder, and reports them as attempts without a quorum. A job that took one for a busy
- * lock would be skipped in silence, and a campaign or a flight would wait in silence.
+ * Finds the refusals that show no other holder, and reports them as attempts without a quorum. A job that took one for
+ * a busy lock would be skipped in silence, and a campaign or a flight would wait in silence.
  */
 import { printable } from '../contract/printable';
 import { MasterError } from '../master/errors';
@@ -21,9 +21,9 @@ export function discountData(failure: FailedAttempt, keys: readonly string[], qu
 }
 
 /**
- * A master that rejects writes cannot delete an orphaned lock, and goes on refusing the key because of it. Other hosts may
- * skip the job for that reason, so this one must not, unless somebody else holds a quorum. Nor does a refusal by too few
- * masters show a holder.
+ * A master that rejects writes cannot delete an orphaned lock, and goes on refusing the key because of it. Other hosts
+ * may skip the job for that reason, so this one must not, unless somebody else holds a quorum. Nor does a refusal by
+ * too few masters show a holder.
  *
  * @param orphans this process's orphaned locks on the keys, for each master
  */

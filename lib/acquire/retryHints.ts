@@ -1,4 +1,6 @@
-/** Reads from the votes of a failed attempt what the next attempt needs to know: who holds the lock, and for how long. */
+/**
+ * Reads from the votes of a failed attempt what the next attempt needs to know: who holds the lock, and for how long.
+ */
 import type { FailedAttempt } from '../quorum/QuorumLock';
 import type { MasterVote } from '../quorum/Votes';
 import { hasFreePermit } from './PermitPicker';
@@ -38,8 +40,8 @@ export function queuePosition({ kind, masterVotes }: FailedAttempt): number | nu
 }
 
 /**
- * How long to wait until the lock has expired on a quorum of the masters. An expiry sends no notification, so this is how a
- * waiter gets the lock promptly after its holder has crashed.
+ * How long to wait until the lock has expired on a quorum of the masters. An expiry sends no notification, so this is
+ * how a waiter gets the lock promptly after its holder has crashed.
  *
  * @returns Infinity if the votes do not tell
  */
@@ -62,8 +64,8 @@ export function msUntilExpiry(masterVotes: readonly MasterVote[], quorum: number
 
   // The masters that granted the lock are free already. It has to expire on enough of the others to complete a quorum.
   const neededCount = Math.max(1, quorum - grantedCount);
-  // With an even number of masters, a round fails as soon as half of them report the lock as taken. The masters that had
-  // not replied by then are assumed to have the longest of the reported TTLs.
+  // With an even number of masters, a round fails as soon as half of them report the lock as taken. The masters that
+  // had not replied by then are assumed to have the longest of the reported TTLs.
   const isKnown = remainingTtlsMs.length + pendingCount >= neededCount;
   const decidingIndex = Math.min(neededCount, remainingTtlsMs.length) - 1;
   const expiryMs = (isKnown ? remainingTtlsMs[decidingIndex] : undefined) ?? Infinity;

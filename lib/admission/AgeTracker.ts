@@ -19,8 +19,9 @@ import {
 } from '../protocol/guardRecord';
 
 /**
- * Something whose age is tracked: an incarnation id, a {@link joinItem}, the stored text of a copy claim, or one of the timestamps of a
- * membership entry. Items are identified by their value, so a new heartbeat or a renewed claim is a new item.
+ * Something whose age is tracked: an incarnation id, a {@link joinItem}, the stored text of a copy claim, or one of the
+ * timestamps of a membership entry. Items are identified by their value, so a new heartbeat or a renewed claim is a new
+ * item.
  */
 type Item = string | HostTimestamp;
 

@@ -6,8 +6,8 @@
  * it. If both servers voted, {A(old), B} and {A(new), C} could grant the same lock.
  *
  * So every incarnation gets a **ballot**, which orders it among the incarnations of its master. A **crash vector** maps
- * each master id to the highest ballot known. Before a new incarnation is admitted, its ballot is written to the vectors
- * of the other masters. That write is the **note**. A process that has read it knows that the old server is
+ * each master id to the highest ballot known. Before a new incarnation is admitted, its ballot is written to the
+ * vectors of the other masters. That write is the **note**. A process that has read it knows that the old server is
  * **superseded**, and stops counting its votes. See docs/internals/admission.md, "Crash vectors".
  */
 import type { Ballot, CrashVector, GuardState, Incarnation } from '../protocol/guardRecord';

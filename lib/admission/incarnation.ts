@@ -81,9 +81,9 @@ export function stateAfterRestart(
 }
 
 /**
- * Whether a restart shows that nobody has used the master for a guard. An append-only file lags behind by seconds at most,
- * so it has a heartbeat for every lock that is still held, unless the membership became active within those seconds. A
- * snapshot shows nothing of the kind, because it can be of any age.
+ * Whether a restart shows that nobody has used the master for a guard. An append-only file lags behind by seconds at
+ * most, so it has a heartbeat for every lock that is still held, unless the membership became active within those
+ * seconds. A snapshot shows nothing of the kind, because it can be of any age.
  */
 export function isIdleRestart(record: GuardRecord, server: ServerInfo): boolean {
   const { state } = record;

@@ -1,6 +1,7 @@
 /**
- * The steps that all acquiring methods share: re-enter an enclosing lock if possible, find the session that may serve the call,
- * check the request, look for a deadlock, and run the acquire loop. `reentrancy/README.md` explains the steps for nested calls.
+ * The steps that all acquiring methods share: re-enter an enclosing lock if possible, find the session that may serve
+ * the call, check the request, look for a deadlock, and run the acquire loop. `reentrancy/README.md` explains the steps
+ * for nested calls.
  */
 import { AcquireLoop } from '../acquire/AcquireLoop';
 import type { AcquireRequest } from '../acquire/AcquireRequest';
@@ -16,8 +17,8 @@ import type { Lifecycle } from './session/Lifecycle';
 import type { Session } from './session/Session';
 
 /**
- * The entry of every acquire call of `RedisLock`, `Locker` and the drop-in class. It traces the call's steps, and reports
- * their failure. A recipe expects timeouts and may try again, so it reports its own failure when it gives up.
+ * The entry of every acquire call of `RedisLock`, `Locker` and the drop-in class. It traces the call's steps, and
+ * reports their failure. A recipe expects timeouts and may try again, so it reports its own failure when it gives up.
  */
 export function runAcquireCall<T>(
   lock: ObservedLock,
@@ -29,8 +30,8 @@ export function runAcquireCall<T>(
 }
 
 /**
- * Acquires a lock, waiting for it as the request allows. Like the other steps here, it is not an async function, because every
- * layer of those would cost each call two promises. It may therefore throw synchronously.
+ * Acquires a lock, waiting for it as the request allows. Like the other steps here, it is not an async function,
+ * because every layer of those would cost each call two promises. It may therefore throw synchronously.
  */
 export function acquire(
   lifecycle: Lifecycle,
@@ -56,7 +57,8 @@ export function tryAcquire(
   request: AcquireRequest,
 ): Lease | null | Promise<Lease | null> {
   return serve<Lease | null>(lifecycle, reentryPolicy, request, (session) => {
-    // Only an exclusive lock can be refused without asking the masters. A local reader or permit holder may leave room for more.
+    // Only an exclusive lock can be refused without asking the masters. A local reader or permit holder may leave room
+    // for more.
     const isBusyLocally = request.kind === EXCLUSIVE && session.localQueues.isBusy(request.keys);
     return isBusyLocally ? null : new AcquireLoop(session, request, isOnBehalfOfHolder).tryAcquire();
   });
@@ -66,7 +68,8 @@ export function tryAcquire(
  * Re-enters an enclosing lock, or else checks the request and passes it on to `ask`.
  *
  * @param ask acquires the lock from the masters
- * @throws NOT_OPENED if the lock is closed, or if `close` is draining it and no holder needs this call in order to finish
+ * @throws NOT_OPENED if the lock is closed, or if `close` is draining it and no holder needs this call in order to
+ *   finish
  */
 function serve<T>(
   lifecycle: Lifecycle,

@@ -27,7 +27,8 @@ export class DefaultRedlockFactory implements IFactory {
     throw new InternalException(
       undefined,
       ErrorCode.CANNOT_CREATE,
-      `DefaultRedlockFactory cannot create ${String(locator)}. Pass a Descriptor such as pip-services:lock:redlock:default:1.0`,
+      `DefaultRedlockFactory cannot create ${String(locator)}. Pass a Descriptor such as ` +
+        'pip-services:lock:redlock:default:1.0',
     );
   }
 }

@@ -4,7 +4,8 @@
  * They are symbols because applications extend `RedisLock`. The type declarations omit internal members, so a subclass
  * with a field named `closing` would compile, and then overwrite the member at run time.
  *
- * A recipe may get a lock from another copy of the package. That lock has these members too, unless it is of another version.
+ * A recipe may get a lock from another copy of the package. That lock has these members too, unless it is of another
+ * version.
  */
 import { sharedSymbol } from '../contract/copies';
 

@@ -6,28 +6,29 @@ import type { Lease } from '../lease/Lease';
 /**
  * One key, or several keys that are acquired and released together. An invalid key causes `BAD_KEY`.
  *
- * A key is a string of 1 byte to 64 KiB. It must be valid Unicode, because two strings with lone surrogates could become the
- * same Redis key. One call can lock up to 1,000 keys, with a total size of up to 1 MiB. A key that is listed twice is locked once.
+ * A key is a string of 1 byte to 64 KiB. It must be valid Unicode, because two strings with lone surrogates could
+ * become the same Redis key. One call can lock up to 1,000 keys, with a total size of up to 1 MiB. A key that is listed
+ * twice is locked once.
  *
  * Some names are reserved, so encode keys that come from user input, for example with `encodeURIComponent`:
  *
- * - A key must not start with `redlock:rights:`. Together with its `key_prefix`, it must not equal `redlock:guard` or start with
- *   `redlock:waiting:`. These are the library's own keys, which cannot be released by force either.
- * - A key must not contain `redlock:place:` or end with `redlock:once`, in both cases after a space. Such keys name semaphore
- *   permits and run markers, which you can only pass to `inspect` and `forceRelease`.
+ * - A key must not start with `redlock:rights:`. Together with its `key_prefix`, it must not equal `redlock:guard` or
+ *   start with `redlock:waiting:`. These are the library's own keys, which cannot be released by force either.
+ * - A key must not contain `redlock:place:` or end with `redlock:once`, in both cases after a space. Such keys name
+ *   semaphore permits and run markers, which you can only pass to `inspect` and `forceRelease`.
  */
 export type LockKeys = string | readonly string[];
 
 /** Options for `adoptLease`. A null value counts as absent. */
 export interface AdoptOptions {
   /**
-   * Renews the lease every third of its TTL, for as long as the process runs and a quorum holds the lock. The default is
-   * true for `withLock` and false for every other call.
+   * Renews the lease every third of its TTL, for as long as the process runs and a quorum holds the lock. The default
+   * is true for `withLock` and false for every other call.
    */
   readonly autoRenew?: boolean | null | undefined;
   /**
-   * The longest time to hold the lock, in ms. It caps the TTL, renewals and `extend`, so that work that hangs cannot keep
-   * the lock forever. The lease then ends with `LOCK_LOST`. By default there is no limit.
+   * The longest time to hold the lock, in ms. It caps the TTL, renewals and `extend`, so that work that hangs cannot
+   * keep the lock forever. The lease then ends with `LOCK_LOST`. By default there is no limit.
    */
   readonly maxHold?: number | null | undefined;
 }
@@ -47,9 +48,9 @@ export interface TryLeaseOptions extends AdoptOptions {
    */
   readonly places?: number | null | undefined;
   /**
-   * The lease of the enclosing call, which is waiting for this one. If that lease and those around it hold all the keys,
-   * this call re-enters their lock instead of waiting for it, and throws `LOCK_LOST` if that lock was lost. Other keys are
-   * acquired as usual, even while `close({ drain })` is waiting for the enclosing lease.
+   * The lease of the enclosing call, which is waiting for this one. If that lease and those around it hold all the
+   * keys, this call re-enters their lock instead of waiting for it, and throws `LOCK_LOST` if that lock was lost. Other
+   * keys are acquired as usual, even while `close({ drain })` is waiting for the enclosing lease.
    */
   readonly within?: Lease | null | undefined;
 }
@@ -69,9 +70,9 @@ export interface LeaseOptions extends TryLeaseOptions {
    * How long to wait for the lock before throwing `LOCK_TIMEOUT`, in ms. Zero makes one attempt, and `Infinity` waits
    * until the lock is acquired. A configured `options.retries` can end a finite timeout early.
    *
-   * Without a timeout, the call waits for `options.retries` × `options.retry_timeout`, about 300 ms by default. That time
-   * restarts whenever the lock changes hands. A nested `withLock` that re-enters a lock and waits for its turn behind
-   * another nested callback has no default limit.
+   * Without a timeout, the call waits for `options.retries` × `options.retry_timeout`, about 300 ms by default. That
+   * time restarts whenever the lock changes hands. A nested `withLock` that re-enters a lock and waits for its turn
+   * behind another nested callback has no default limit.
    */
   readonly timeout?: number | null | undefined;
   /** Cancels the wait, which then throws the signal's reason. It has no effect once the call has returned the lock. */
@@ -104,9 +105,9 @@ export interface LockerOptions extends TryLockerOptions, Omit<LeaseOptions, 'sha
 /** Options for `mutex` and `readWriteLock`. */
 export interface MutexOptions extends LockerOptions {
   /**
-   * Lets any call made inside a `withLock` callback re-enter that lock without passing `within`. Set it on the outer mutex
-   * too. Do not combine it with a task queue that mixes callers: a task that the queue starts from inside the callback
-   * would re-enter the lock, although it belongs to another caller. Default: false.
+   * Lets any call made inside a `withLock` callback re-enter that lock without passing `within`. Set it on the outer
+   * mutex too. Do not combine it with a task queue that mixes callers: a task that the queue starts from inside the
+   * callback would re-enter the lock, although it belongs to another caller. Default: false.
    */
   readonly reentrant?: boolean | null | undefined;
 }

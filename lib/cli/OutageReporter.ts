@@ -1,6 +1,6 @@
 /**
- * Says why `redlock run` has no quorum. The command can wait for hours, and its error comes only at the end. A job whose key the
- * ACL denies, for example, would otherwise seem to be running for its whole period, with an empty log.
+ * Says why `redlock run` has no quorum. The command can wait for hours, and its error comes only at the end. A job
+ * whose key the ACL denies, for example, would otherwise seem to be running for its whole period, with an empty log.
  */
 import { quoteKey } from '../contract/printable';
 import { describeVote } from '../quorum/noQuorum';

@@ -1,13 +1,15 @@
 /**
  * Starts the job and tracks its processes: the command itself, and everything that the command starts.
  *
- * The lock has to last until all of them have exited, and all of them have to be terminated if it is lost. Unix offers no
- * reliable way to list descendants, because an orphan loses the link to its parent. So several criteria are combined:
+ * The lock has to last until all of them have exited, and all of them have to be terminated if it is lost. Unix offers
+ * no reliable way to list descendants, because an orphan loses the link to its parent. So several criteria are
+ * combined:
  *
  * - **A pipe** that every process inherits. It closes when the last one exits, even one that belongs to another user.
  * - **A marker file** that every process inherits. Through `/proc`, it identifies processes that have left the session.
- * - **The session**, for programs such as `ssh` and Python's `subprocess`, which close inherited files. The job normally
- *   gets a session of its own. At a terminal it has to share one, and **an environment variable** identifies it there.
+ * - **The session**, for programs such as `ssh` and Python's `subprocess`, which close inherited files. The job
+ *   normally gets a session of its own. At a terminal it has to share one, and **an environment variable** identifies
+ *   it there.
  *
  * A daemon that closes all files and also starts a new session escapes, as it does from `flock`.
  */
@@ -21,15 +23,17 @@ import { listProcesses, readProcess, readProcFile, type ProcessInfo } from './pr
 import type { Watchdog, WatchedJob } from './Watchdog';
 
 /**
- * The lowest descriptor for the pipe and the marker file. Scripts overwrite low numbers with their own redirections, and
- * a much higher number would exceed a small limit on open files.
+ * The lowest descriptor for the pipe and the marker file. Scripts overwrite low numbers with their own redirections,
+ * and a much higher number would exceed a small limit on open files.
  */
 const MIN_DESCRIPTOR = 50;
 
 /** How often to check for processes that have closed the pipe but are still running. */
 const POLL_INTERVAL_MS = 200;
 
-/** Identifies the job at a terminal. The name includes the PID, so that a nested `redlock run` does not overwrite it. */
+/**
+ * Identifies the job at a terminal. The name includes the PID, so that a nested `redlock run` does not overwrite it.
+ */
 const JOB_VARIABLE = `REDLOCK_WORK_${process.pid}`;
 
 /** The signals that ask a process to exit. Others may mean something else, as SIGHUP does to a server. */
@@ -119,8 +123,8 @@ export class ProcessTree {
   }
 
   /**
-   * Forwards a signal to the command's process group, as a terminal would. Once the command has exited, nobody is left to
-   * relay signals to its background processes, so all of them receive it.
+   * Forwards a signal to the command's process group, as a terminal would. Once the command has exited, nobody is left
+   * to relay signals to its background processes, so all of them receive it.
    */
   forward(signal: NodeJS.Signals): void {
     const recipients = this.#isCommandRunning() ? 'group' : 'all';
@@ -162,8 +166,8 @@ export class ProcessTree {
   #send(signal: NodeJS.Signals, recipients: Recipients): readonly number[] {
     const ownGroup = this.#jobSession;
     if (this.pid === 0) return [];
-    // Signalling the group in one call also reaches a process that is being forked at this moment. At a terminal this is
-    // not possible, because `redlock` and the rest of the shell's pipeline are in the same group.
+    // Signalling the group in one call also reaches a process that is being forked at this moment. At a terminal this
+    // is not possible, because `redlock` and the rest of the shell's pipeline are in the same group.
     if (ownGroup !== null && recipients !== 'others') trySignal(-ownGroup, signal);
     if (ownGroup !== null && recipients === 'group') return [];
     return this.processes().flatMap(({ pid, group }) => {
@@ -197,7 +201,8 @@ export class ProcessTree {
 
 /**
  * Builds the `stdio` entries up to the first two free descriptors, which are for the pipe and the marker file. The list
- * goes no further, because spawning fails if it exceeds the limit on open files. Higher descriptors are inherited anyway.
+ * goes no further, because spawning fails if it exceeds the limit on open files. Higher descriptors are inherited
+ * anyway.
  */
 function stdioBelowPipe(inherited: readonly number[]): readonly ('inherit' | 'ignore')[] {
   let length = MIN_DESCRIPTOR;

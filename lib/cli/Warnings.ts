@@ -26,7 +26,9 @@ export class Warnings {
   #heldBack: string[] | null;
   readonly #isWatched: boolean;
 
-  /** Replaces Node's handler for warnings, which writes to `process.stderr` and adds advice about `--trace-warnings`. */
+  /**
+   * Replaces Node's handler for warnings, which writes to `process.stderr` and adds advice about `--trace-warnings`.
+   */
   constructor(private readonly request: RunRequest | ShowRequest) {
     this.#isWatched = isatty(2) || (request.kind === 'run' && request.isVerbose);
     this.#heldBack = request.kind === 'run' && request.skipIfHeld && !this.#isWatched ? [] : null;
@@ -37,7 +39,10 @@ export class Warnings {
     });
   }
 
-  /** Call this once it is clear that this is no healthy skip: when the job starts, an outage lasts, or the command fails. */
+  /**
+   * Call this once it is clear that this is no healthy skip: when the job starts, an outage lasts, or the command
+   * fails.
+   */
   readonly stopHoldingBack = (): void => {
     for (const message of this.#heldBack ?? []) log(message);
     this.#heldBack = null;

@@ -1,8 +1,8 @@
 /**
  * Manages the watchdog, a small shell process that runs next to the job and has two tasks.
  *
- * 1. It keeps the job from running without the lock. If `redlock` is killed with SIGKILL, the watchdog terminates the job
- *    before the lock expires. While `redlock` is stopped, the watchdog keeps the job stopped.
+ * 1. It keeps the job from running without the lock. If `redlock` is killed with SIGKILL, the watchdog terminates the
+ *    job before the lock expires. While `redlock` is stopped, the watchdog keeps the job stopped.
  * 2. It reveals whether a signal was broadcast. A terminal signals a whole process group, and systemd signals every
  *    process of a service. The job then has the signal already, and many servers treat a second one as "exit now". Node
  *    cannot tell how a signal was addressed, but a broadcast also kills the watchdog, and Node can see that.
@@ -19,7 +19,9 @@ import { WATCHDOG_SCRIPT } from './watchdogScript';
 /** systemd signals one process after another. This is how long it may take to reach the watchdog. */
 const BROADCAST_WAIT_MS = 200;
 
-/** If a signal killed the watchdog longer ago than this, it is unrelated to the one that `redlock` has just received. */
+/**
+ * If a signal killed the watchdog longer ago than this, it is unrelated to the one that `redlock` has just received.
+ */
 const SAME_SIGNAL_WINDOW_MS = 2_000;
 
 /** The watchdog polls at this fraction of the TTL, but at least once per `MAX_POLL_INTERVAL_MS`. */
@@ -54,16 +56,20 @@ export class Watchdog {
   #isStopped = false;
   /** When each signal last killed one of the shells. */
   readonly #killedAtMs = new Map<NodeJS.Signals, number>();
-  /** Resolves when broadcasts can be detected. In an image without `/bin/sh` it resolves too, and there is no watchdog. */
+  /**
+   * Resolves when broadcasts can be detected. In an image without `/bin/sh` it resolves too, and there is no watchdog.
+   */
   readonly ready = Promise.all([this.#start('supervisor'), this.isAtTerminal && this.#start('in-group')]);
 
   /** Starts watching a job. `quotedKey` must be a single line. */
   watch({ pid, session, variable, markerDescriptor }: WatchedJob, ttlMs: number, quotedKey: string): void {
     const intervalMs = Math.min(MAX_POLL_INTERVAL_MS, ttlMs * POLL_TTL_FRACTION);
-    // A whole number of intervals makes the default period whole seconds, which is all that some versions of `sleep` accept.
+    // A whole number of intervals makes the default period whole seconds, which is all that some versions of `sleep`
+    // accept.
     const graceMs = Math.ceil((ttlMs * GRACE_TTL_FRACTION) / intervalMs) * intervalMs;
     const seconds = [intervalMs, graceMs].map((ms) => ms / 1_000);
-    const message = `redlock: Terminating the job, because redlock was killed and can no longer renew the lock ${quotedKey}`;
+    const reason = `redlock was killed and can no longer renew the lock ${quotedKey}`;
+    const message = `redlock: Terminating the job, because ${reason}`;
     const parameters = [pid, session, variable ?? 'none', markerDescriptor, ...seconds, message];
     this.#parameters = `${parameters.join(' ')}\n`;
     this.#shells.get('supervisor')?.stdin?.write(this.#parameters);
@@ -83,7 +89,9 @@ export class Watchdog {
     return wasBroadcast;
   }
 
-  /** Call it before `redlock` exits. Otherwise the watchdog would kill what the job has left running under `--close`. */
+  /**
+   * Call it before `redlock` exits. Otherwise the watchdog would kill what the job has left running under `--close`.
+   */
   stop(): void {
     this.#isStopped = true;
     for (const shell of this.#shells.values()) shell.kill('SIGKILL');

@@ -1,8 +1,8 @@
 /**
  * Formats the results of `status`, `inspect`, `list` and `release`.
  *
- * Keys, owners and error replies come from Redis, where any client can write them. Each is passed through `printable` or
- * `quoted`, because a control sequence in one could otherwise clear the operator's screen or forge a line.
+ * Keys, owners and error replies come from Redis, where any client can write them. Each is passed through `printable`
+ * or `quoted`, because a control sequence in one could otherwise clear the operator's screen or forge a line.
  */
 import { styleText } from 'node:util';
 import { MAX_LISTED_KEYS } from '../api/inspection';

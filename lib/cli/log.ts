@@ -1,8 +1,8 @@
 /**
  * Prints the command's own messages to stderr without ever blocking this process.
  *
- * A write to stderr blocks while its reader is not reading, for example after Ctrl+S or behind a stuck log pipe. In this
- * process that would stop the lock's renewals. `process.stderr` is no solution, because Node switches a pipe to
+ * A write to stderr blocks while its reader is not reading, for example after Ctrl+S or behind a stuck log pipe. In
+ * this process that would stop the lock's renewals. `process.stderr` is no solution, because Node switches a pipe to
  * non-blocking mode, and the job shares that pipe and would then lose output. So a short-lived `cat` writes each line.
  */
 import { spawn } from 'node:child_process';

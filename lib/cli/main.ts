@@ -14,7 +14,9 @@ import { Warnings } from './Warnings';
 /** An exit code, or the signal that ended the job or the wait for the lock. */
 type Outcome = number | NodeJS.Signals;
 
-/** The signals that `redlock` raises on itself if they ended the job. Others, such as SIGQUIT, would dump Node's core. */
+/**
+ * The signals that `redlock` raises on itself if they ended the job. Others, such as SIGQUIT, would dump Node's core.
+ */
 const RERAISED_SIGNALS: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGALRM', 'SIGUSR1', 'SIGUSR2'];
 
 /**
@@ -68,7 +70,9 @@ function reportError(error: unknown): number {
   return error.code === 'NO_QUORUM' ? ExitCode.noQuorum : ExitCode.usage;
 }
 
-/** Exits explicitly, because an agent loaded through `NODE_OPTIONS` may have timers that would keep the process alive. */
+/**
+ * Exits explicitly, because an agent loaded through `NODE_OPTIONS` may have timers that would keep the process alive.
+ */
 async function exit(outcome: Outcome): Promise<never> {
   await flushLog();
   if (usesStdout) await new Promise((resolve) => process.stdout.write('', resolve));

@@ -14,8 +14,8 @@ const MAX_DESCRIPTOR = 1_023;
 
 /**
  * Whether the job should stay in the terminal's session and process group, so that it can prompt for a password and be
- * suspended with Ctrl+Z. Under `nohup` it should not, because it has to outlive the terminal. Without `/proc` it cannot,
- * because a session of its own is then the only way to tell its processes from others.
+ * suspended with Ctrl+Z. Under `nohup` it should not, because it has to outlive the terminal. Without `/proc` it
+ * cannot, because a session of its own is then the only way to tell its processes from others.
  */
 export const isAtTerminal = (): boolean =>
   existsSync('/proc/self/stat') && !isUnderNohup() && [0, 1, 2].some((fd) => isatty(fd));

@@ -11,7 +11,9 @@ export interface ProcessInfo {
   readonly startedAt: number;
 }
 
-/** Returns the text of a file under `/proc`, or an empty string if it cannot be read, as after the process has exited. */
+/**
+ * Returns the text of a file under `/proc`, or an empty string if it cannot be read, as after the process has exited.
+ */
 export function readProcFile(path: string): string {
   try {
     return readFileSync(`/proc/${path}`, 'latin1');
@@ -26,7 +28,8 @@ export function readProcess(pid: string): ProcessInfo | null {
   const [, name = '', rest = ''] = /\((.*)\) (.*)/s.exec(readProcFile(`${pid}/stat`)) ?? [];
   const fields = rest.split(' ');
   const [state = '', parent = '', group = '', session = ''] = fields;
-  // A zombie counts as exited. In many containers, process 1 never reaps orphans, so a zombie would hold the lock forever.
+  // A zombie counts as exited. In many containers, process 1 never reaps orphans, so a zombie would hold the lock
+  // forever.
   if (state === '' || state === 'Z' || state === 'X') return null;
   return { pid: Number(pid), name, parent: +parent, group: +group, session: +session, startedAt: Number(fields[19]) };
 }

@@ -13,7 +13,10 @@ const REPORT_BACKGROUND_AFTER_MS = 5_000;
 /** If the lock cannot be renewed, the job gets SIGTERM when this fraction of the TTL is left. */
 const GRACE_FRACTION = 1 / 3;
 
-/** The lease is checked at intervals of this fraction of the TTL. When less than one interval is left, the job gets SIGKILL. */
+/**
+ * The lease is checked at intervals of this fraction of the TTL. When less than one interval is left, the job gets
+ * SIGKILL.
+ */
 const CHECK_FRACTION = 1 / 20;
 
 /** Processes that survive SIGKILL are reported after this time. */
@@ -55,8 +58,8 @@ export async function superviseJob(
   };
   signals.job = job;
   lease.signal.addEventListener('abort', checkLease);
-  // systemd and `timeout` send SIGCONT after SIGTERM, because a stopped job would never exit. The lease may have expired
-  // while the job was stopped, so it is checked before the job continues.
+  // systemd and `timeout` send SIGCONT after SIGTERM, because a stopped job would never exit. The lease may have
+  // expired while the job was stopped, so it is checked before the job continues.
   signals.onContinued = (): void => {
     checkLease();
     job.signalAll('SIGCONT');
@@ -88,7 +91,9 @@ export async function superviseJob(
   }
 }
 
-/** Stops what is left of a job, first with SIGTERM and then with SIGKILL, so that it never runs beside the next holder. */
+/**
+ * Stops what is left of a job, first with SIGTERM and then with SIGKILL, so that it never runs beside the next holder.
+ */
 async function stopJob(lease: Lease, job: ProcessTree, key: string, graceMs: number): Promise<void> {
   const exited = job.waitForExit().then(() => true);
   const hasExited = (): Promise<boolean> => Promise.race([exited, sleep(EXIT_POLL_MS, false)]);
@@ -109,7 +114,9 @@ async function stopJob(lease: Lease, job: ProcessTree, key: string, graceMs: num
 
 const reportedPids = new Set<number>();
 
-/** Names the processes that this user may not signal, so that an operator can stop them while the lock is still held. */
+/**
+ * Names the processes that this user may not signal, so that an operator can stop them while the lock is still held.
+ */
 function reportUnstoppable(key: string, pids: readonly number[]): void {
   const newPids = pids.filter((pid) => !reportedPids.has(pid));
   for (const pid of newPids) reportedPids.add(pid);
@@ -122,6 +129,7 @@ function reportBackground(key: string, job: ProcessTree): void {
   const names = job.processes().map(({ pid, name }) => `${name} (${pid})`);
   const holders = names.length === 0 ? 'a process that it started' : names.join(', ');
   log(
-    `The command has exited, but the lock ${key} is still held for ${holders}. Use --close to release it at once, if background processes may run without it`,
+    `The command has exited, but the lock ${key} is still held for ${holders}. Use --close to release it at ` +
+      'once, if background processes may run without it',
   );
 }

@@ -43,8 +43,8 @@ is_parent_stopped() {
 }
 
 # Repeats the signal $1 until the job has exited or the grace period is over. Signal 0 only checks.
-# A process of its own measures that period. On a busy host, a poll can take far longer than its interval, so a count of the
-# polls would let the job outlast the lock.
+# A process of its own measures that period. On a busy host, a poll can take far longer than its interval, so a count
+# of the polls would let the job outlast the lock.
 signal_until_exit() {
   sleep "$grace" 4>&- > /dev/null &
   while signal_tree "$1"; [ "$found" ]; do

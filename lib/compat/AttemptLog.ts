@@ -1,6 +1,6 @@
 /**
- * Reports the attempts of one call as the `redlock` package does: with one vote per client, and an `error` event for each
- * vote against. It only reports. `Rounds` has already decided each attempt from the votes of the masters.
+ * Reports the attempts of one call as the `redlock` package does: with one vote per client, and an `error` event for
+ * each vote against. It only reports. `Rounds` has already decided each attempt from the votes of the masters.
  *
  * `redlock` makes exactly `retryCount` + 1 attempts before it fails, and programs check that number. This library makes
  * more if it is notified of releases, and fewer if masters are slow, so the log drops or repeats entries.
@@ -64,8 +64,9 @@ export class AttemptLog {
     await votes?.waitForAll();
     const masterVotes = votes?.masterVotes ?? ('masterVotes' in attempt ? attempt.masterVotes : []);
     const cast = masterVotes.map(({ vote }) => vote);
-    // Normally each client stands for one master, and gets its vote. A single client gets all votes, because a cluster votes in
-    // three hash slots. Mock clients are all served by one `memory://` master, so each of them gets the first vote.
+    // Normally each client stands for one master, and gets its vote. A single client gets all votes, because a cluster
+    // votes in three hash slots. Mock clients are all served by one `memory://` master, so each of them gets the first
+    // vote.
     const votesOf = (index: number) => (this.clients.size === 1 ? cast : [cast[index] ?? cast[0] ?? null]);
     return this.#report((index) => errorForVotes(votesOf(index), this.resourceCount));
   }

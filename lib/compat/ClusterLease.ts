@@ -2,8 +2,8 @@
  * The lease of a `Redlock` on a Redis Cluster, which consists of two parts. The quorum lock excludes every host that
  * runs this library, and the plain keys (see `PlainKeys.ts`) exclude hosts that still run the `redlock` package.
  *
- * The quorum lock is always acquired and extended first, and released last. Hosts that run this library therefore
- * queue for the quorum lock, and compete for the plain keys only with `redlock`. The lease is valid while both parts are.
+ * The quorum lock is always acquired and extended first, and released last. Hosts that run this library therefore queue
+ * for the quorum lock, and compete for the plain keys only with `redlock`. The lease is valid while both parts are.
  */
 import type { Session } from '../api/session/Session';
 import type { CancelSignal } from '../contract/CancelSignal';
@@ -81,7 +81,8 @@ export class ClusterLease implements Renewable {
   /**
    * Extends both parts to `ttlMs` from now.
    *
-   * @throws PlainKeyError if the plain keys are unreachable. The lease stays valid for now, and the call may be repeated
+   * @throws PlainKeyError if the plain keys are unreachable. The lease stays valid for now, and the call may be
+   *   repeated
    * @throws LOCK_LOST, NO_QUORUM, NOT_HELD, CLOSED or BAD_TTL, like the extension of any lease
    */
   extend(ttlMs: number): Promise<void> {
@@ -97,8 +98,8 @@ export class ClusterLease implements Renewable {
 
   /**
    * Releases both parts. The plain keys go first, so that the waiter who gets the quorum lock finds them free. If their
-   * node is unreachable, the quorum lock is released once the deletion has timed out. A plain key that is left behind blocks hosts
-   * that run `redlock` until it expires. Hosts that run this library overwrite it (see `PlainKeys.write`).
+   * node is unreachable, the quorum lock is released once the deletion has timed out. A plain key that is left behind
+   * blocks hosts that run `redlock` until it expires. Hosts that run this library overwrite it (see `PlainKeys.write`).
    */
   async release(): Promise<Pick<ReleaseOutcome, 'kind'>> {
     this.#isReleased = true;
@@ -115,8 +116,8 @@ export class ClusterLease implements Renewable {
 
   /**
    * Extends both parts for the `Renewer`, which runs only so many renewals at once. A hung node can hold up a write for
-   * many seconds, and its leases would then starve all others. So this call fails after `node_timeout` while the extension
-   * goes on, and further calls fail immediately until that has ended.
+   * many seconds, and its leases would then starve all others. So this call fails after `node_timeout` while the
+   * extension goes on, and further calls fail immediately until that has ended.
    */
   async renew(chooseTtl: () => number): Promise<void> {
     if (this.#isRenewing) throw new PlainKeyError('an earlier renewal is still unanswered');

@@ -1,6 +1,6 @@
 /**
- * The plain keys of one lock on several independent Redis Clusters. A host that runs the `redlock` package needs them on
- * a majority of the clusters, so holding them on a majority excludes that host, and tolerates the same failures.
+ * The plain keys of one lock on several independent Redis Clusters. A host that runs the `redlock` package needs them
+ * on a majority of the clusters, so holding them on a majority excludes that host, and tolerates the same failures.
  */
 import { majority } from '../config/majority';
 import { PlainKeyError, type DeleteResult, type PlainKeyExpiry, type PlainKeys, type WriteResult } from './PlainKeys';
@@ -32,7 +32,9 @@ export class PlainKeyQuorum implements PlainKeySet {
   }
 }
 
-/** Resolves as soon as a majority is in favour or contention rules that out, so that one hung cluster delays nothing. */
+/**
+ * Resolves as soon as a majority is in favour or contention rules that out, so that one hung cluster delays nothing.
+ */
 function tally<Vote extends string>(
   votes: readonly Promise<Vote>[],
   isInFavour: (vote: Vote) => boolean,

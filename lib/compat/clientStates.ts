@@ -1,22 +1,31 @@
 /**
- * Reads from the application's clients whether they are connected, and whether they would still keep a command in their offline
- * queue. Do not send a command to find out. A client's `quit` waits for its queue, so a service could then not shut down during
- * an outage.
+ * Reads from the application's clients whether they are connected, and whether they would still keep a command in their
+ * offline queue. Do not send a command to find out. A client's `quit` waits for its queue, so a service could then not
+ * shut down during an outage.
  */
 import { majority } from '../config/majority';
 import type { RedisClient } from '../config/RedisLockConfig';
 
 /**
- * The members of an `ioredis` or `iovalkey` client that are read here. `manuallyClosing` and `retryAttempts` are undocumented, so
- * `spec/drop-in/client-members.slow.spec.ts` checks them in each supported version.
+ * The members of an `ioredis` or `iovalkey` client that are read here. `manuallyClosing` and `retryAttempts` are
+ * undocumented, so `spec/drop-in/client-members.slow.spec.ts` checks them in each supported version.
  */
 interface QueueingClient extends RedisClient {
-  /** A client of the `redis` package has no status. `redlock` 5 does not work with it, so no program relies on its queue. */
+  /**
+   * A client of the `redis` package has no status. `redlock` 5 does not work with it, so no program relies on its
+   * queue.
+   */
   readonly status?: string;
   readonly isCluster?: boolean;
-  /** The only sign that a client of `ioredis` 5 was closed while it was reconnecting, because its status does not change. */
+  /**
+   * The only sign that a client of `ioredis` 5 was closed while it was reconnecting, because its status does not
+   * change.
+   */
   readonly manuallyClosing?: boolean;
-  /** How often the client has tried to reconnect in this outage. It stays 0 in a `lazyConnect` client that was never used. */
+  /**
+   * How often the client has tried to reconnect in this outage. It stays 0 in a `lazyConnect` client that was never
+   * used.
+   */
   readonly retryAttempts?: number;
   readonly sendCommand?: unknown;
   readonly options?: {
@@ -33,9 +42,10 @@ interface QueueingClient extends RedisClient {
 }
 
 /**
- * @param attemptCount how many commands `redlock` would send through each client, each after the previous one has failed
- * @returns a function that says whether a majority of the clients would still be keeping one of those commands. Its argument
- *   is whether the library can reach none of its masters
+ * @param attemptCount how many commands `redlock` would send through each client, each after the previous one has
+ *   failed
+ * @returns a function that says whether a majority of the clients would still be keeping one of those commands. Its
+ *   argument is whether the library can reach none of its masters
  */
 export function watchClients(clients: ReadonlySet<RedisClient>, attemptCount: number): (isCutOff?: boolean) => boolean {
   const startedMs = performance.now();
@@ -43,7 +53,8 @@ export function watchClients(clients: ReadonlySet<RedisClient>, attemptCount: nu
   return (isCutOff = false) =>
     isMajority(watched, ({ client, earlierFlushes }) => {
       const elapsedMs = performance.now() - startedMs;
-      // A Cluster client ignores the limits of a standalone client among its own options, although programs often put them there.
+      // A Cluster client ignores the limits of a standalone client among its own options, although programs often put
+      // them there.
       const failures =
         client.isCluster === true
           ? Math.floor(elapsedMs / clusterQueueTimeoutMs(client))
@@ -57,7 +68,10 @@ export function areConnected(clients: ReadonlySet<RedisClient>, isCutOff = false
   return isMajority([...clients], (client) => isReady(client, isCutOff));
 }
 
-/** An idle Cluster client stays `ready` after all of its nodes have gone, because it notices that only at its next command. */
+/**
+ * An idle Cluster client stays `ready` after all of its nodes have gone, because it notices that only at its next
+ * command.
+ */
 function isReady({ status, isCluster }: QueueingClient, isCutOff: boolean): boolean {
   return status === 'ready' && !(isCluster === true && isCutOff);
 }
@@ -70,8 +84,9 @@ function acceptsCommands({ status, manuallyClosing, options }: QueueingClient, i
 }
 
 /**
- * How long a Cluster client keeps a command in its offline queue. `ioredis` sets no timer for a pipelined command, or if the
- * timeout is a string from an environment variable. Such a client rides out a restart, so the call must not give up either.
+ * How long a Cluster client keeps a command in its offline queue. `ioredis` sets no timer for a pipelined command, or
+ * if the timeout is a string from an environment variable. Such a client rides out a restart, so the call must not give
+ * up either.
  */
 function clusterQueueTimeoutMs({ options = {}, sendCommand }: QueueingClient): number {
   const isQueueTimed = options.commandTimeoutIncludesOfflineQueue === true && options.enableAutoPipelining !== true;
@@ -81,7 +96,10 @@ function clusterQueueTimeoutMs({ options = {}, sendCommand }: QueueingClient): n
   return String(sendCommand).includes('commandTimeoutIncludesOfflineQueue') ? timeoutMs : Infinity;
 }
 
-/** When a command for a silent server would fail. At each `socketTimeout`, the client would reconnect and use up one retry. */
+/**
+ * When a command for a silent server would fail. At each `socketTimeout`, the client would reconnect and use up one
+ * retry.
+ */
 function commandLifetimeMs({ status, options = {} }: QueueingClient): number {
   const tries = (options.maxRetriesPerRequest ?? -1) + 1;
   const silenceMs = status === 'ready' && tries > 0 ? tries * (options.socketTimeout ?? Infinity) : Infinity;

@@ -1,7 +1,7 @@
 /**
- * Lets a call of the `Redlock` class wait for a stalled server. The `redlock` package has no timeouts, so a fork or a slow
- * command only delays it, and its users read an `ExecutionError` as "another host has the lock". A single client leaves
- * nothing to do except wait. With several clients, or with a server that is down, `OutageWait` decides.
+ * Lets a call of the `Redlock` class wait for a stalled server. The `redlock` package has no timeouts, so a fork or a
+ * slow command only delays it, and its users read an `ExecutionError` as "another host has the lock". A single client
+ * leaves nothing to do except wait. With several clients, or with a server that is down, `OutageWait` decides.
  */
 import { isLockError } from '../contract/ErrorCode';
 import { MasterError, type MasterErrorKind } from '../master/errors';

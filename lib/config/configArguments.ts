@@ -31,7 +31,8 @@ export function toSettings(input: unknown): ConfigSource {
   if (typeof input !== 'function' && (typeof input !== 'object' || input === null)) {
     throw configError(
       '',
-      `must be a URI, a client or an object, but is ${String(input)}. For example, pass { connections: ['redis://host:port'] }`,
+      'must be a URI, a client or an object, ' +
+        `but is ${String(input)}. For example, pass { connections: ['redis://host:port'] }`,
     );
   }
   // Test for `href`, because `instanceof URL` fails for a URL from another realm.

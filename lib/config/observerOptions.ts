@@ -13,8 +13,8 @@ const METHODS = {
 type Settings = Readonly<Record<string, unknown>>;
 
 /**
- * Separates these options from a configuration, whose other values are all converted to strings. A value without the right
- * methods stays in the configuration, where it causes a warning.
+ * Separates these options from a configuration, whose other values are all converted to strings. A value without the
+ * right methods stays in the configuration, where it causes a warning.
  */
 export function extractObserverOptions(source: ConfigSource): { settings: ConfigSource; observers: ObserverOptions } {
   const logger = extract<PlainLogger>(source, 'logger');

@@ -31,7 +31,9 @@ export function closedError(context: ContextLike): ApplicationException {
  * callback's result to it.
  */
 export function closedWhileHeldError(context: ContextLike, keys: readonly string[]): ApplicationException {
-  const message = `The lock ${quoteKeys(keys)} was released because close() was called. Use close({ drain }) to let running work finish`;
+  const message =
+    `The lock ${quoteKeys(keys)} was released because close() was called. ` +
+    'Use close({ drain }) to let running work finish';
   return new InvalidStateException(traceIdOf(context), ErrorCode.CLOSED, message).withDetails('key', keys.join());
 }
 
@@ -46,8 +48,9 @@ export function deadlockError(
   callSite: string | null,
 ): ApplicationException {
   const message =
-    `This call would wait for itself: the enclosing withLock()${callSite === null ? '' : ` at ${callSite}`} already holds ` +
-    `${quoteKeys(keys)}. To reuse that lock, pass { within: lease }. The enclosing lease must hold every key of this call, ` +
+    `This call would wait for itself: the enclosing withLock()${callSite === null ? '' : ` at ${callSite}`} ` +
+    `already holds ${quoteKeys(keys)}. To reuse that lock, pass { within: lease }. The enclosing lease must hold ` +
+    'every key of this call, ' +
     'be a write lock if this call writes, and have a fencing token if this call asks for one';
   return new InvalidStateException(traceIdOf(context), ErrorCode.DEADLOCK, message).withDetails('key', keys.join());
 }
@@ -55,8 +58,8 @@ export function deadlockError(
 /** `redlock run --once-per` gave up waiting for the next period. */
 export function alreadyRunError(context: ContextLike, key: string): ApplicationException {
   const message =
-    `The job ${quoteKeys([key])} has already run in this period of --once-per. Use --skip to exit with 0 in this case, ` +
-    'or a longer --timeout to wait for the next period';
+    `The job ${quoteKeys([key])} has already run in this period of --once-per. Use --skip to exit with 0 in this ` +
+    'case, or a longer --timeout to wait for the next period';
   return new ConflictException(traceIdOf(context), ErrorCode.LOCK_TIMEOUT, message).withDetails('key', key);
 }
 
@@ -84,13 +87,17 @@ export function nestedLeaseError(
   keys: readonly string[],
   operation: string,
 ): ApplicationException {
-  const message = `${operation} is not possible on a nested lease, because the lock ${quoteKeys(keys)} belongs to the enclosing call. Use the outer lease`;
+  const message =
+    `${operation} is not possible on a nested lease, because the lock ${quoteKeys(keys)} belongs to the enclosing ` +
+    'call. Use the outer lease';
   return new InvalidStateException(traceIdOf(context), ErrorCode.NOT_HELD, message).withDetails('key', keys.join());
 }
 
 /** `forceRelease` found a key that is not a lock, and left it alone so as not to delete application data. */
 export function foreignKeyError(context: ContextLike, key: string): ApplicationException {
-  const message = `The key ${quoteKeys([key])} was not released, because it holds data that is not a lock of this library. Check it with redis-cli`;
+  const message =
+    `The key ${quoteKeys([key])} was not released, ` +
+    'because it holds data that is not a lock of this library. Check it with redis-cli';
   return new BadRequestException(traceIdOf(context), ErrorCode.BAD_KEY, message).withDetails('key', key);
 }
 

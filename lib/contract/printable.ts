@@ -1,8 +1,8 @@
 /** Escapes user-supplied text for logs, error messages and terminals. */
 
 /**
- * Escapes control characters, bidirectional characters, and the line and paragraph separators of Unicode. Otherwise a key
- * with a line break could forge a log line, and one with an escape sequence could control the terminal.
+ * Escapes control characters, bidirectional characters, and the line and paragraph separators of Unicode. Otherwise a
+ * key with a line break could forge a log line, and one with an escape sequence could control the terminal.
  */
 export function printable(key: string): string {
   return key.replaceAll(

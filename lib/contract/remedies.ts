@@ -1,6 +1,8 @@
 /** Advice that several messages share. Each text includes the step without which following it would do harm. */
 
-/** Follows advice that renames or moves locks. In a rolling update, old and new processes would both get the same lock. */
+/**
+ * Follows advice that renames or moves locks. In a rolling update, old and new processes would both get the same lock.
+ */
 export const STOP_FIRST =
   'Stop all processes before such a change, because old and new ones would not exclude each other';
 

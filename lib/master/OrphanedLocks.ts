@@ -58,8 +58,8 @@ const FIRST_SWEEP_BYTES = 512 * 1024;
 export class OrphanedLocks {
   readonly #entries = new Map<string, Entry>();
   /**
-   * The unlikely locks, oldest first. An outage leaves any number of them, so they join the entries a few at a time, and
-   * hold up neither the master's vote nor other deletions. They cannot be dropped, because another process may have
+   * The unlikely locks, oldest first. An outage leaves any number of them, so they join the entries a few at a time,
+   * and hold up neither the master's vote nor other deletions. They cannot be dropped, because another process may have
    * copied any of them to the master while this one could not reach it.
    */
   readonly #unlikely: Entry[] = [];

@@ -46,7 +46,9 @@ export class ScriptAdapter {
     return adapted;
   }
 
-  /** Adapts the keys of a call. A script without keys gets one, or it would be rejected or run on an arbitrary shard. */
+  /**
+   * Adapts the keys of a call. A script without keys gets one, or it would be rejected or run on an arbitrary shard.
+   */
   call(numKeys: number, args: readonly ScriptArgument[]): readonly [numKeys: number, args: readonly ScriptArgument[]] {
     if (numKeys === 0) return [1, [this.prefix + ROUTING_KEY, ...args]];
     if (!this.replacements.guard) return [numKeys, args];

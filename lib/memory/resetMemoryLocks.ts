@@ -2,8 +2,9 @@
 import { MemoryServer } from './MemoryServer';
 
 /**
- * Deletes every lock on every `memory://` URI. Call it between tests, after closing their `RedisLock` instances. It removes
- * what `close` leaves behind: the run markers of `oncePer`, and locks that were handed over or released with `keepFor`.
+ * Deletes every lock on every `memory://` URI. Call it between tests, after closing their `RedisLock` instances. It
+ * removes what `close` leaves behind: the run markers of `oncePer`, and locks that were handed over or released with
+ * `keepFor`.
  */
 export function resetMemoryLocks(): void {
   MemoryServer.deleteAllLocks();

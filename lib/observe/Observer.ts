@@ -17,8 +17,8 @@ export interface ObserverOptions {
 }
 
 /**
- * Passes each event to every logger, counter and tracer in the options and the references, to the diagnostics channels and
- * to OpenTelemetry. Their errors are ignored, because a broken logger must not make a lock operation fail.
+ * Passes each event to every logger, counter and tracer in the options and the references, to the diagnostics channels
+ * and to OpenTelemetry. Their errors are ignored, because a broken logger must not make a lock operation fail.
  */
 export class Observer {
   readonly #sinks: readonly EventSink[];

@@ -46,7 +46,10 @@ export function processWarningSink(prefix: string): EventSink {
 function formatWarning(event: LockEvent): string | null {
   if (event.kind === 'warning') return printable(event.message);
   if (event.kind === 'forced')
-    return `Lock ${printable(event.key)} was taken from ${printable(event.owner)} by forceRelease. Make sure that the previous holder has stopped its work`;
+    return (
+      `Lock ${printable(event.key)} was taken from ${printable(event.owner)} by forceRelease. Make sure that the ` +
+      'previous holder has stopped its work'
+    );
   if (event.kind === 'gone') {
     // A lock that was gone before its TTL had passed would not have been saved by a longer one.
     const problem =

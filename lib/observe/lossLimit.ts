@@ -1,6 +1,6 @@
 /**
- * Limits how many lost locks are logged. An overloaded process can lose 100,000 leases within seconds, and a log line costs
- * more than a renewal, so logging each loss would make it lose the remaining leases too.
+ * Limits how many lost locks are logged. An overloaded process can lose 100,000 leases within seconds, and a log line
+ * costs more than a renewal, so logging each loss would make it lose the remaining leases too.
  */
 import type { EventSink } from './LockEvent';
 

@@ -1,4 +1,7 @@
-/** Reports events and gauges to the `counters` option and to Pip.Services counters, under names that begin with `redlock.`. */
+/**
+ * Reports events and gauges to the `counters` option and to Pip.Services counters, under names that begin with
+ * `redlock.`.
+ */
 import { GaugeGroup, type Measurement } from './gauges';
 import { ignoreRejection, type EventSink, type LockEvent } from './LockEvent';
 
@@ -11,8 +14,8 @@ export interface PlainCounters {
 }
 
 /**
- * The events that a healthy process may never have. Their counters are created with the value 0, because Prometheus sees no
- * increase in a series that begins with 1, and an alert would miss the first lost lock of each process.
+ * The events that a healthy process may never have. Their counters are created with the value 0, because Prometheus
+ * sees no increase in a series that begins with 1, and an alert would miss the first lost lock of each process.
  */
 export const ALERT_EVENTS: readonly LockEvent['kind'][] = [
   'lost',

@@ -32,7 +32,10 @@ export interface Telemetry {
 
 interface Instrumentation {
   telemetry: Telemetry | null;
-  /** The gauges of each `RedisLock` that is open or opening, which may have been opened before the telemetry was attached. */
+  /**
+   * The gauges of each `RedisLock` that is open or opening, which may have been opened before the telemetry was
+   * attached.
+   */
   readonly openLocks: Set<{ readonly name: string | null; readonly read: () => Gauges }>;
 }
 
@@ -48,7 +51,9 @@ export function traceWait<T>(wait: TracedWait, acquire: () => T | Promise<T>): T
   return telemetry === null ? acquire() : telemetry.traceWait(wait, acquire);
 }
 
-/** Runs the application's callback under the span of its lease. A nested lease has none, and leaves the span as it is. */
+/**
+ * Runs the application's callback under the span of its lease. A nested lease has none, and leaves the span as it is.
+ */
 export function runHolding<T>(lease: object, work: () => T | Promise<T>): T | Promise<T> {
   const { telemetry } = instrumentation;
   return telemetry === null ? work() : telemetry.runHolding(lease, work);

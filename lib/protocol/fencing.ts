@@ -1,7 +1,7 @@
 /**
  * Encodes and decodes the two ways in which a master records a fencing token. Usually the token is proposed as part of
- * an acquire (`storage/lua/lib/fencing.lua`). If too few masters accept it, the client chooses a higher token and writes it in
- * a second round (`storage/lua/writeFencingToken.lua`).
+ * an acquire (`storage/lua/lib/fencing.lua`). If too few masters accept it, the client chooses a higher token and
+ * writes it in a second round (`storage/lua/writeFencingToken.lua`).
  */
 import { MasterError } from '../master/errors';
 import { asArray, unexpectedReplyError, parseInteger } from '../master/replies';

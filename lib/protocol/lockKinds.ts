@@ -1,5 +1,6 @@
 /**
- * The kinds of lock. Each is one object that supplies whatever differs between them, so other code need not know the list.
+ * The kinds of lock. Each is one object that supplies whatever differs between them, so other code need not know the
+ * list.
  *
  * | Lock                    | Script              | Keys                                | In the waiter id |
  * | ----------------------- | ------------------- | ----------------------------------- | ---------------- |
@@ -20,7 +21,10 @@ export interface LockKind {
   readonly name: 'exclusive' | 'reader' | 'semaphore';
   /** How many calls can hold the lock at once. */
   readonly maxHolders: number;
-  /** Whether several holders can have the same Redis key. That is true only of readers, since each permit has its own key. */
+  /**
+   * Whether several holders can have the same Redis key. That is true only of readers, since each permit has its own
+   * key.
+   */
   readonly sharesKey: boolean;
   /** How many permit keys the lock has (see {@link permitKey}), or null if it is stored under the user's own keys. */
   readonly permitCount: number | null;
@@ -97,8 +101,8 @@ export function haveSameKeys(first: LockKind, second: LockKind): boolean {
 }
 
 /**
- * Whether one holder is enough to make a call for the same name wait. Readers do not block each other, and a caller of a
- * semaphore may get its permit from any other holder.
+ * Whether one holder is enough to make a call for the same name wait. Readers do not block each other, and a caller of
+ * a semaphore may get its permit from any other holder.
  */
 export function blocks(held: LockKind, wanted: LockKind): boolean {
   return held.permitCount === null && wanted.permitCount === null && !(held.sharesKey && wanted.sharesKey);

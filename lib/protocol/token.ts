@@ -45,7 +45,9 @@ export interface TokenOwner {
   readonly since: string;
 }
 
-/** Returns a function that creates the lock tokens of one owner, for the given `LockKind` or else for an exclusive lock. */
+/**
+ * Returns a function that creates the lock tokens of one owner, for the given `LockKind` or else for an exclusive lock.
+ */
 export function tokenFactory(owner: string): (kind?: { readonly tokenDigits: string | null }) => string {
   // Formatting a date is slow compared with the rest of an acquire, so the public part is reused within a second.
   let publicPart = '';

@@ -1,4 +1,6 @@
-/** Encodes the arguments and decodes the replies of `storage/lua/verify.lua`, which checks a lock without extending it. */
+/**
+ * Encodes the arguments and decodes the replies of `storage/lua/verify.lua`, which checks a lock without extending it.
+ */
 import type { MasterError } from '../master/errors';
 import { asArray } from '../master/replies';
 import { type ScriptArgument, defineScript } from '../master/Script';

@@ -10,8 +10,9 @@ const MAX_CLOCK_BASED_TOKEN = 2 ** 52;
 const MAX_SKEW_MICROS = 50_000;
 
 /**
- * The speed at which proposals advance while their lead is larger, as a fraction of the clock's speed. A quarantine puts
- * the tokens 60 s ahead. At full speed they would stay there, and masters that are recreated later would start lower.
+ * The speed at which proposals advance while their lead is larger, as a fraction of the clock's speed. A quarantine
+ * puts the tokens 60 s ahead. At full speed they would stay there, and masters that are recreated later would start
+ * lower.
  */
 const CATCH_UP_SPEED = 0.01;
 

@@ -1,7 +1,7 @@
 /**
- * Rule 6 of the crash vectors (see docs/internals/admission.md): a round ignores the vote of a master if this process has learned of
- * a new incarnation of it since the round began. Such a vote may come from the previous server, and the new one may have
- * copied from the others before our request reached them.
+ * Rule 6 of the crash vectors (see docs/internals/admission.md): a round ignores the vote of a master if this process
+ * has learned of a new incarnation of it since the round began. Such a vote may come from the previous server, and the
+ * new one may have copied from the others before our request reached them.
  */
 
 import type { Master } from '../master/Master';

@@ -10,7 +10,9 @@
 import type { Master } from '../master/Master';
 import type { QuorumLock } from './QuorumLock';
 
-/** Sentinel takes about 1 s to notice a promotion, and polling takes another second to notice the Sentinel's verdict. */
+/**
+ * Sentinel takes about 1 s to notice a promotion, and polling takes another second to notice the Sentinel's verdict.
+ */
 const RETENTION_MS = 5_000;
 
 /** The new master does not vote until it has repeated the releases, so their number is limited. */

@@ -1,9 +1,9 @@
 /**
  * Lets calls wait out an outage that this process is about to end, because it is copying locks to the missing masters.
  *
- * A copy scans all keys of its sources, which takes seconds if one of them also holds a cache. A nightly job that is the
- * first to notice a restart has to make that copy itself. If its single attempt failed meanwhile, it would exit, and
- * would lose both its run and the copy. `CallBudget` decides which calls wait, and for how long.
+ * A copy scans all keys of its sources, which takes seconds if one of them also holds a cache. A nightly job that is
+ * the first to notice a restart has to make that copy itself. If its single attempt failed meanwhile, it would exit,
+ * and would lose both its run and the copy. `CallBudget` decides which calls wait, and for how long.
  */
 import type { Master } from '../master/Master';
 import { isStarting } from '../master/MasterState';
@@ -33,9 +33,10 @@ export class RecoveryWatcher {
   ) {}
 
   /**
-   * Whether there is no quorum, and one of our own copies is bringing it back. Each command of a copy has a timeout, so a
-   * copy either advances or fails. Nothing says how a quarantine or the copy of another process will end, so those alone
-   * are not worth a wait. But processes that start together may share out the masters, so their copies count beside ours.
+   * Whether there is no quorum, and one of our own copies is bringing it back. Each command of a copy has a timeout, so
+   * a copy either advances or fails. Nothing says how a quarantine or the copy of another process will end, so those
+   * alone are not worth a wait. But processes that start together may share out the masters, so their copies count
+   * beside ours.
    */
   get isInProgress(): boolean {
     const { masters, isRestoring } = this;

@@ -25,8 +25,9 @@ import Redlock from 'redlock';
 import type { MasterError } from '../master/errors';
 
 /**
- * A request on its way to one master. One of the two functions gets its outcome, and returns whether the master votes in
- * favour. They are not chained to `reply` beforehand, because that would cost each master another promise in every round.
+ * A request on its way to one master. One of the two functions gets its outcome, and returns whether the master votes
+ * in favour. They are not chained to `reply` beforehand, because that would cost each master another promise in every
+ * round.
  */
 export interface VoteRequest {
   readonly reply: Promise<unknown>;
@@ -85,7 +86,10 @@ class Client {
     };
   }
 
-  /** An exception counts as a vote against. It would otherwise be an unhandled rejection, and might leave the round undecided. */
+  /**
+   * An exception counts as a vote against. It would otherwise be an unhandled rejection, and might leave the round
+   * undecided.
+   */
   #toVote<Outcome>(isInFavour: (outcome: Outcome) => boolean, outcome: Outcome): ClientVote {
     try {
       return isInFavour(outcome) ? this.#for : this.#against;

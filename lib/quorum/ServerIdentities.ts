@@ -47,7 +47,9 @@ function serverKeyOf({ endpoint }: Master, { runId }: ServerInfo): string {
   return hashTagOf(endpoint) + runId;
 }
 
-/** A replica at a fixed address may be a mistake in the configuration. One that was looked up is a failover in progress. */
+/**
+ * A replica at a fixed address may be a mistake in the configuration. One that was looked up is a failover in progress.
+ */
 function replicaError({ address, endpoint }: Master): MasterError {
   const { kind } = endpoint.target;
   if (kind !== 'sentinel' && kind !== 'slot') {

@@ -22,8 +22,9 @@ import { onLeaseEnd, abortOnRead, notifyLeaseEnd } from '../lease/leaseSignal';
 export class NestedLease implements Lease {
   readonly #context: ContextLike;
   /**
-   * The leases with locks of their own that the parents lead to. A parent that ends also ends this lease at once, so only the
-   * roots need to be asked for the time. Asking through the parents would cost more with each level of nesting.
+   * The leases with locks of their own that the parents lead to. A parent that ends also ends this lease at once, so
+   * only the roots need to be asked for the time. Asking through the parents would cost more with each level of
+   * nesting.
    */
   readonly #roots: readonly Lease[];
   readonly #controller = new AbortController();

@@ -1,6 +1,7 @@
 /**
- * The three questions that an acquire call asks about its enclosing holders: whether it can re-enter their locks, whether they
- * need it during a drain, and whether it would wait for one of them. README.md explains the evidence that answers them.
+ * The three questions that an acquire call asks about its enclosing holders: whether it can re-enter their locks,
+ * whether they need it during a drain, and whether it would wait for one of them. README.md explains the evidence that
+ * answers them.
  */
 import type { AcquireRequest } from '../acquire/AcquireRequest';
 import type { AcquireSession } from '../acquire/AcquireSession';
@@ -19,8 +20,8 @@ import { holdsLeaseOf, reenter, sharesLockNamespace } from './holderChain';
  * - `throw`: any other mutex or read-write lock throws DEADLOCK.
  * - `wait`: the Pip.Services methods wait until their timeout, as the `ILock` contract requires. So does a semaphore.
  *
- * Every call waits if the enclosing callback was started by `RedisLock.withLock`. That is one of the Pip.Services methods,
- * under which a held key makes every other call wait, and existing programs rely on that.
+ * Every call waits if the enclosing callback was started by `RedisLock.withLock`. That is one of the Pip.Services
+ * methods, under which a held key makes every other call wait, and existing programs rely on that.
  */
 export type ReentryPolicy = 'reenter' | 'throw' | 'wait';
 
@@ -40,8 +41,8 @@ export function reenterEnclosing(
 }
 
 /**
- * Whether a call is still served while `close({ drain })` waits for the current holders. A holder that needs a further lock must
- * get it, or the drain would cut its work in half. Any other call must not, or the drain might never end.
+ * Whether a call is still served while `close({ drain })` waits for the current holders. A holder that needs a further
+ * lock must get it, or the drain would cut its work in half. Any other call must not, or the drain might never end.
  */
 export async function isOnBehalfOfHolder(session: AcquireSession, { leasePolicy }: AcquireRequest): Promise<boolean> {
   if (holdsLeaseOf(session, leasePolicy.enclosing) || holdsLeaseOf(session, currentHolderChain())) return true;
@@ -49,8 +50,8 @@ export async function isOnBehalfOfHolder(session: AcquireSession, { leasePolicy 
 }
 
 /**
- * Runs `wait`, unless the call would wait for a callback that is awaiting it. Such a call would wait until its timeout, or
- * forever, because the callback cannot release the lock before the call returns.
+ * Runs `wait`, unless the call would wait for a callback that is awaiting it. Such a call would wait until its timeout,
+ * or forever, because the callback cannot release the lock before the call returns.
  *
  * @param wait acquires the lock from the masters
  * @throws DEADLOCK, or LOCK_LOST if the callback that a reentrant call would re-enter has lost its lock
@@ -62,8 +63,8 @@ export function checkSelfWait(
   wait: () => Promise<Lease>,
 ): Promise<Lease> {
   const { keys, kind } = request;
-  // A semaphore may get its permit from another holder. Where the policy is to wait, a call with a limit simply times out, and
-  // only one without a limit needs a warning.
+  // A semaphore may get its permit from another holder. Where the policy is to wait, a call with a limit simply times
+  // out, and only one without a limit needs a warning.
   if (kind.permitCount !== null || (policy === 'wait' && !waitsForever(session, request))) return wait();
   // A stack trace is slow, and most calls need none, because no callback of this process holds their keys.
   const suspects = listBlockers(keys, kind)?.filter((section) => isSuspect(section, session, request, policy));
@@ -79,17 +80,21 @@ export function checkSelfWait(
       warnOfEndlessWait(session, request, awaitedAt);
       return wait();
     }
-    // The async context has missed this holder if the first reentrant mutex of the process was created inside its callback.
+    // The async context has missed this holder if the first reentrant mutex of the process was created inside its
+    // callback.
     const nested = policy === 'reenter' ? reenter(session, request, section.holder) : null;
     if (nested !== null) return nested;
-    // A test uses a second `RedisLock` to stand in for another host, and calls it while the first one holds the lock. A call
-    // that does not wait cannot deadlock, so it gets the result that the other host would get.
+    // A test uses a second `RedisLock` to stand in for another host, and calls it while the first one holds the lock. A
+    // call that does not wait cannot deadlock, so it gets the result that the other host would get.
     if (section.holder.session !== session && isSingleAttempt(session, request)) return wait();
     throw deadlockError(request.context, request.keys, awaitedAt);
   });
 }
 
-/** Whether a running callback on one of the call's keys blocks it, and it would matter if that callback were awaiting it. */
+/**
+ * Whether a running callback on one of the call's keys blocks it, and it would matter if that callback were awaiting
+ * it.
+ */
 function isSuspect(
   { lease, holder, isFromLocker }: CriticalSection,
   session: AcquireSession,
@@ -110,11 +115,14 @@ function isSingleAttempt({ options }: AcquireSession, { timeoutMs }: AcquireRequ
   return timeoutMs === 0 || (timeoutMs === null && options.retries === 0);
 }
 
-/** @param awaitedAt where the application awaits the enclosing `withLock`, or null if the stack trace does not show it */
+/**
+ * @param awaitedAt where the application awaits the enclosing `withLock`, or null if the stack trace does not show it
+ */
 function warnOfEndlessWait(session: AcquireSession, { context, keys }: AcquireRequest, awaitedAt: string | null): void {
   const location = awaitedAt === null ? '' : ` at ${awaitedAt}`;
   const message =
-    `This call will wait forever for ${keys.map(quoteKey).join(', ')}, because the enclosing withLock()${location} holds it ` +
-    'and awaits this call. Pass { within: lease } to re-enter the lock, or set a timeout';
+    `This call will wait forever for ${keys.map(quoteKey).join(', ')}, because the enclosing ` +
+    `withLock()${location} holds it and awaits this call. ` +
+    'Pass { within: lease } to re-enter the lock, or set a timeout';
   session.observer.emit({ kind: 'warning', context, message });
 }

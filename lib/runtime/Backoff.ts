@@ -3,7 +3,9 @@
 import { timerGeneration } from './fakeTimers';
 
 const INITIAL_BACKOFF_MS = 25;
-/** A master must be reconnected and recovered within the second that a rolling restart may leave between two masters. */
+/**
+ * A master must be reconnected and recovered within the second that a rolling restart may leave between two masters.
+ */
 export const MAX_BACKOFF_MS = 400;
 
 /**

@@ -17,12 +17,15 @@ const PRECISE_WITHIN_MS = 1000;
 const POLL_INTERVAL_MS = 500;
 
 /**
- * Reporting a loss costs more than a renewal. If thousands were reported in one turn of the event loop, the other leases
- * would expire meanwhile. A lease whose report is waiting already knows that it has expired, because it reads the clock.
+ * Reporting a loss costs more than a renewal. If thousands were reported in one turn of the event loop, the other
+ * leases would expire meanwhile. A lease whose report is waiting already knows that it has expired, because it reads
+ * the clock.
  */
 const MAX_REPORTS_PER_TURN = 32;
 
-/** Polls the expiry timers of one session that are not yet close to expiry, and paces the reports of those that are due. */
+/**
+ * Polls the expiry timers of one session that are not yet close to expiry, and paces the reports of those that are due.
+ */
 export class ExpiryPoller {
   readonly #polled = new ShortLivedMap<ExpiryTimer, null>();
   readonly #timer = new SharedTimer(() => this.#poll());

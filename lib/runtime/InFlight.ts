@@ -1,7 +1,7 @@
 /**
- * Counts work that has begun and not yet ended, so that somebody can wait until there is none. `close` waits like this for
- * rounds, waiters and adoptions. For example, a round is decided as soon as a quorum has voted, but the replies of slower
- * masters, and any rollback that they cause, come later. Closing before that would leave locks behind.
+ * Counts work that has begun and not yet ended, so that somebody can wait until there is none. `close` waits like this
+ * for rounds, waiters and adoptions. For example, a round is decided as soon as a quorum has voted, but the replies of
+ * slower masters, and any rollback that they cause, come later. Closing before that would leave locks behind.
  */
 export class InFlight {
   #count: number;

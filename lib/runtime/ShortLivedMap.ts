@@ -4,9 +4,9 @@ const MIN_ADDITIONS_PER_COPY = 64;
 /**
  * A `Map` for entries that come and go with every lock.
  *
- * V8 replaces the table of such a `Map` every few additions. The discarded table keeps its entries, and points to the next
- * table. Once one table is in the old generation, every later one therefore survives until a full garbage collection, with all
- * the leases that it refers to. Moving the entries to a new `Map` now and then ends that chain.
+ * V8 replaces the table of such a `Map` every few additions. The discarded table keeps its entries, and points to the
+ * next table. Once one table is in the old generation, every later one therefore survives until a full garbage
+ * collection, with all the leases that it refers to. Moving the entries to a new `Map` now and then ends that chain.
  *
  * Like a `Map`, it may be changed while it is being iterated.
  */

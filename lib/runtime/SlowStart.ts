@@ -1,6 +1,9 @@
 /** Finds out how many requests a process may have in flight to servers that may be overloaded. */
 
-/** A longer timeout is no reason to let queues grow, because a vote is useless after the round limit, which is twice this. */
+/**
+ * A longer timeout is no reason to let queues grow, because a vote is useless after the round limit, which is twice
+ * this.
+ */
 export const MAX_TIMEOUT_MS = 1_000;
 
 /** A reply is fast if it takes at most this share of the timeout longer than the fastest one. */
@@ -15,7 +18,10 @@ const MS_PER_EXTRA_REQUEST = 40;
 /** How far the fastest reply moves towards each slow one, while the limit is at its lowest. */
 const FORGETTING_FRACTION = 1 / 16;
 
-/** The lowest limit is one request for each such part of the round trip, or a distant process would take long to catch up. */
+/**
+ * The lowest limit is one request for each such part of the round trip, or a distant process would take long to catch
+ * up.
+ */
 const MS_PER_REQUEST = 4;
 
 /**
@@ -30,8 +36,8 @@ export function idleClockMs(): number {
 }
 
 /**
- * The limit doubles with each round trip while the replies are fast, and falls when they are slow. No constant would do,
- * because a process does not know how many others share the servers.
+ * The limit doubles with each round trip while the replies are fast, and falls when they are slow. No constant would
+ * do, because a process does not know how many others share the servers.
  *
  * Replies are compared with the fastest one, and not with a fixed time. An idle server that takes long for every reply
  * would otherwise be taken for an overloaded one.
@@ -81,7 +87,10 @@ export class SlowStart {
     else this.#adjust(delayMs, 1);
   }
 
-  /** A usual delay means nothing for batches, because processes that send one after another keep a queue at the same length. */
+  /**
+   * A usual delay means nothing for batches, because processes that send one after another keep a queue at the same
+   * length.
+   */
   onBatchAnswered(sentIdleMs: number, size: number): void {
     this.#adjust(this.#delaySince(sentIdleMs), size);
   }

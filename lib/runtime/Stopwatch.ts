@@ -18,8 +18,8 @@ export const systemClock: Clock = {
 export const systemMicros = (): number => Math.round((performance.timeOrigin + performance.now()) * 1000);
 
 /**
- * Whether more than `ageMs` have passed since a reading of the monotonic clock. A reading that lies as far in the future is
- * from a clock that a test has replaced, and counts as old too.
+ * Whether more than `ageMs` have passed since a reading of the monotonic clock. A reading that lies as far in the
+ * future is from a clock that a test has replaced, and counts as old too.
  */
 export function isOlderThan(readingMs: number, ageMs: number): boolean {
   return Math.abs(performance.now() - readingMs) > ageMs;

@@ -30,7 +30,10 @@ export class Timer extends TimerOrigin {
   readonly #clearTimeout = clearTimeout;
   readonly #handle: NodeJS.Timeout;
 
-  /** @param ms a delay above {@link MAX_TIMER_MS} is shortened to it. A very long lock is then renewed early, not in a loop */
+  /**
+   * @param ms a delay above {@link MAX_TIMER_MS} is shortened to it. A very long lock is then renewed early, not in a
+   *   loop
+   */
   constructor(onDue: () => void, ms: number, { isBackground = false }: TimerOptions = {}) {
     super();
     // Record which timer functions are in use, so that a LostTimerGuard notices if they are removed.
@@ -84,8 +87,8 @@ export class SharedTimer {
   }
 
   /**
-   * Makes the timer fire no later than `delayMs` after an earlier event. An event that appears to lie in the future, because
-   * a test has replaced the clock, counts as happening now.
+   * Makes the timer fire no later than `delayMs` after an earlier event. An event that appears to lie in the future,
+   * because a test has replaced the clock, counts as happening now.
    */
   startAfter(eventMs: number, delayMs: number): void {
     this.start(Math.min(eventMs, performance.now()) + delayMs);

@@ -9,8 +9,8 @@
 import { AsyncResource } from 'node:async_hooks';
 
 /**
- * `jest --detectOpenHandles` reports every async resource that is still alive, unless its `hasRef` says that it does not keep
- * the process running. Users could not close this one, since it lives as long as the module.
+ * `jest --detectOpenHandles` reports every async resource that is still alive, unless its `hasRef` says that it does
+ * not keep the process running. Users could not close this one, since it lives as long as the module.
  */
 class BackgroundScope extends AsyncResource {
   hasRef(): boolean {

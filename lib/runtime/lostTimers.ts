@@ -1,6 +1,7 @@
 /**
- * Lets other folders notice a *lost timer*: one that has been started but will never fire, so that the work which waits for
- * it must be started again. This never happens in production. `fakeTimers.ts` says how it happens in an application's tests.
+ * Lets other folders notice a *lost timer*: one that has been started but will never fire, so that the work which waits
+ * for it must be started again. This never happens in production. `fakeTimers.ts` says how it happens in an
+ * application's tests.
  */
 
 import { areTimersNative, isFromRemovedFakeTimers, timerGeneration } from './fakeTimers';

@@ -1,15 +1,18 @@
 /**
- * Everything that the library learns from stack traces. No API answers these two questions, and released behavior depends on
- * both:
+ * Everything that the library learns from stack traces. No API answers these two questions, and released behavior
+ * depends on both:
  *
- * - Which async functions are awaiting the current call? This is how DEADLOCK is detected, and how a drain recognizes the
- *   calls of a holder.
+ * - Which async functions are awaiting the current call? This is how DEADLOCK is detected, and how a drain recognizes
+ *   the calls of a holder.
  * - Is `AbortSignal.any` reading a signal? Firing the signal at that moment would crash Node.js.
  */
 import { runInNewContext } from 'node:vm';
 import { ShortLivedMap } from './ShortLivedMap';
 
-/** Something that a stack trace identifies by the `name` of its `run`, which is an async function or a prototype of some. */
+/**
+ * Something that a stack trace identifies by the `name` of its `run`, which is an async function or a prototype of
+ * some.
+ */
 interface Named {
   readonly run: object;
 }
@@ -38,19 +41,22 @@ const GROUP_SIZE = 16;
 /**
  * Finds out which of some running async functions, the *candidates*, are awaiting the current call.
  *
- * V8's async stack trace lists those functions, but only by name. So they get unique names for the moment in which a trace is
- * taken. The names cannot stay, because an error tracker groups errors by their stack, and would split the application's reports.
+ * V8's async stack trace lists those functions, but only by name. So they get unique names for the moment in which a
+ * trace is taken. The names cannot stay, because an error tracker groups errors by their stack, and would split the
+ * application's reports.
  *
- * Renaming thousands of candidates for each of thousands of calls would block the event loop for seconds. V8 also finds a name
- * that a function inherits, so the candidates are arranged in a tree of prototypes, in which one renaming marks a whole group.
- * A search takes one trace for each level, and descends only into the groups that the trace shows.
+ * Renaming thousands of candidates for each of thousands of calls would block the event loop for seconds. V8 also finds
+ * a name that a function inherits, so the candidates are arranged in a tree of prototypes, in which one renaming marks
+ * a whole group. A search takes one trace for each level, and descends only into the groups that the trace shows.
  *
- * The trace ends at a plain callback, such as that of a timer or a task queue, at a promise with several consumers, and at code
- * that was compiled to generators. The search can therefore miss a candidate that is waiting, but it never reports one that is
- * not.
+ * The trace ends at a plain callback, such as that of a timer or a task queue, at a promise with several consumers, and
+ * at code that was compiled to generators. The search can therefore miss a candidate that is waiting, but it never
+ * reports one that is not.
  */
 export class AwaiterSearch<Candidate extends Named> {
-  /** The candidates and groups that are in no group. Only a search forms groups, so that most candidates never join one. */
+  /**
+   * The candidates and groups that are in no group. Only a search forms groups, so that most candidates never join one.
+   */
   readonly #roots = new ShortLivedMap<Candidate | Group<Candidate>, null>();
   readonly #groups = new Map<Candidate | Group<Candidate>, Group<Candidate>>();
 
@@ -77,8 +83,8 @@ export class AwaiterSearch<Candidate extends Named> {
    */
   async find(among: readonly Candidate[] | null = null): Promise<readonly Awaiter<Candidate>[]> {
     if ((among?.length ?? this.#roots.size) === 0) return [];
-    // An async function that returns a promise without awaiting it is linked to that promise only two microtasks later. A trace
-    // that is taken earlier ends at such a function.
+    // An async function that returns a promise without awaiting it is linked to that promise only two microtasks later.
+    // A trace that is taken earlier ends at such a function.
     await Promise.resolve();
     await Promise.resolve();
     let found = this.#findInTrace(among ?? this.#groupRoots());
@@ -151,11 +157,14 @@ function firstLocationAfter(frames: readonly string[], position: number): string
 
 let traceInOtherRealm: (() => unknown) | undefined;
 
-/** A stack trace without a limit on its length. It runs the application's `Error.prepareStackTrace`, which may throw. */
+/**
+ * A stack trace without a limit on its length. It runs the application's `Error.prepareStackTrace`, which may throw.
+ */
 function completeTrace(): string {
   const { stackTraceLimit } = Error;
   if (!Reflect.set(Error, 'stackTraceLimit', Infinity)) {
-    // Under --frozen-intrinsics, the limit of ten frames would hide most callers. A new realm has an `Error` of its own.
+    // Under --frozen-intrinsics, the limit of ten frames would hide most callers. A new realm has an `Error` of its
+    // own.
     traceInOtherRealm ??= runInNewContext('Error.stackTraceLimit = Infinity; () => new Error().stack') as () => unknown;
     return String(traceInOtherRealm());
   }

@@ -51,8 +51,8 @@ export function checkRequest({ context, keys, fencing, isRunMarker }: AcquireReq
   if (isRunMarker !== true) checkReservedSuffixes(context, keys, options);
   if (!fencing || options.restartGuardMs > 0) return;
   const message =
-    'Fencing tokens need options.restart_guard, which is 0. Without the guard, a restarted master could repeat a token. ' +
-    'Remove that setting, or do not ask for { fencing: true }';
+    'Fencing tokens need options.restart_guard, which is 0. Without the guard, a restarted master could repeat a ' +
+    'token. Remove that setting, or do not ask for { fencing: true }';
   throw badOptionError(context, message);
 }
 

@@ -1,6 +1,6 @@
 /**
- * Handles the context that the Pip.Services methods take first, and that users of other lock libraries do not expect. The
- * methods that acquire a lock reject a call without one, and the others accept it.
+ * Handles the context that the Pip.Services methods take first, and that users of other lock libraries do not expect.
+ * The methods that acquire a lock reject a call without one, and the others accept it.
  */
 import { BadRequestException, ConfigException } from 'pip-services4-commons-node';
 import { toDisplayText } from '../../contract/argumentChecks';
@@ -48,8 +48,8 @@ function badCall(context: ContextLike, message: string): BadRequestException {
 }
 
 /**
- * The arguments of `inspect` and `forceRelease`. Their number decides, so that a key which is undefined by mistake does not
- * make `forceRelease` take the trace id for the key.
+ * The arguments of `inspect` and `forceRelease`. Their number decides, so that a key which is undefined by mistake does
+ * not make `forceRelease` take the trace id for the key.
  *
  * @throws BAD_KEY
  */
@@ -59,7 +59,9 @@ export function parseKeyArguments(args: readonly unknown[]): { readonly context:
   return { context, key };
 }
 
-/** @throws BAD_KEY, also for a pattern in place of the context, where it would be ignored and every lock would be listed */
+/**
+ * @throws BAD_KEY, also for a pattern in place of the context, where it would be ignored and every lock would be listed
+ */
 export function parseListArguments(args: readonly unknown[]): {
   readonly context: ContextLike;
   readonly pattern: string;

@@ -1,4 +1,7 @@
-/** Validates the options of a call. JavaScript callers have no compiler, and a misspelled option would silently do nothing. */
+/**
+ * Validates the options of a call. JavaScript callers have no compiler, and a misspelled option would silently do
+ * nothing.
+ */
 import { BadRequestException, ConfigException } from 'pip-services4-commons-node';
 import {
   checkDuration,
@@ -163,8 +166,8 @@ export function parseLockKind(
 }
 
 /**
- * Finds the options of `close`, which may be its first or its second argument. As the handler of a process signal, `close`
- * also receives the signal's name and number, which are not options.
+ * Finds the options of `close`, which may be its first or its second argument. As the handler of a process signal,
+ * `close` also receives the signal's name and number, which are not options.
  */
 export function findCloseOptions(context: ContextLike, given: CloseOptions | null): CloseOptions {
   const isSignalName = (value: unknown): boolean => typeof value === 'string' && /^SIG[A-Z0-9]+$/.test(value);

@@ -1,6 +1,7 @@
 /**
- * Handles an options argument that is not a plain object. JavaScript callers pass an AbortSignal, an AbortController or a
- * Map there. Such objects have no enumerable properties, so they would otherwise count as "no options" without a word.
+ * Handles an options argument that is not a plain object. JavaScript callers pass an AbortSignal, an AbortController or
+ * a Map there. Such objects have no enumerable properties, so they would otherwise count as "no options" without a
+ * word.
  */
 import { types } from 'node:util';
 import { letterDistance } from '../../config/Section';
@@ -9,7 +10,9 @@ import { sharedSymbol } from '../../contract/copies';
 import { printable } from '../../contract/printable';
 import { findCloseOptions, isAbortSignal, OPTION_NAMES, type CallWithOptions } from './checkOptions';
 
-/** Names the method of `Lock` that warns of a misused call. A symbol cannot clash with a member of a user's subclass. */
+/**
+ * Names the method of `Lock` that warns of a misused call. A symbol cannot clash with a member of a user's subclass.
+ */
 export const WARN: unique symbol = sharedSymbol('warn') as never;
 
 interface WarningSink {
@@ -40,8 +43,8 @@ export function normalizeOptionsArgument<Options>(lock: WarningSink, given: Opti
 }
 
 /**
- * The same as `{ ...options, ...overrides }`. On Node.js 20, a spread that is followed by a new property gives each copy a
- * hidden class of its own, which makes the copy slow to create and to read.
+ * The same as `{ ...options, ...overrides }`. On Node.js 20, a spread that is followed by a new property gives each
+ * copy a hidden class of its own, which makes the copy slow to create and to read.
  */
 export function overrideOptions<Options extends object>(
   options: Options,
@@ -69,7 +72,9 @@ export function warnOfGenerator(lock: WarningSink, callback: unknown, call: stri
 const isAboutWaiting = (name: string): boolean =>
   /drain|timeout|signal|wait|grace/i.test(name) || letterDistance(name.toLowerCase(), 'drain') <= 1;
 
-/** For each call whose only argument can be a context: which properties suggest a setting, and what to write instead. */
+/**
+ * For each call whose only argument can be a context: which properties suggest a setting, and what to write instead.
+ */
 const MISPLACED_SETTINGS = {
   open: [isAboutWaiting, 'Set options.connect_timeout to limit it, or call close() to cancel it'],
   close: [isAboutWaiting, 'To wait for holders, write close({ drain: ms })'],

@@ -10,7 +10,9 @@ import { GUARD_KEY, QUEUE_PREFIX, PROBE_KEY_PREFIX, PERMIT_INFIX, RUN_MARKER_SUF
 
 const MAX_KEY_BYTES = 64 * 1024;
 
-/** All keys of a call go to a master in one script call, which blocks every other client of that master while it runs. */
+/**
+ * All keys of a call go to a master in one script call, which blocks every other client of that master while it runs.
+ */
 const MAX_KEY_COUNT = 1000;
 const MAX_TOTAL_KEY_BYTES = 1024 * 1024;
 
@@ -35,8 +37,8 @@ function checkKey(context: ContextLike, key: string): number {
 /**
  * Checks one key, or several that are acquired together.
  *
- * @returns a frozen copy that has each key once. The caller could change its own array later, and leases and diagnostics
- * expose this one
+ * @returns a frozen copy that has each key once. The caller could change its own array later, and leases and
+ * diagnostics expose this one
  * @throws BAD_KEY, also for an empty list or too many keys
  */
 export function checkKeys(context: ContextLike, keys: string | readonly string[]): readonly string[] {
@@ -73,8 +75,8 @@ export function checkReservedNames(context: ContextLike, keys: readonly string[]
 }
 
 /**
- * Rejects a key that names a permit or a run marker of another key. Keys are often built from user input, and such a key
- * would take a permit of someone else's semaphore or keep a job from running. Only acquires are checked: `inspect`,
+ * Rejects a key that names a permit or a run marker of another key. Keys are often built from user input, and such a
+ * key would take a permit of someone else's semaphore or keep a job from running. Only acquires are checked: `inspect`,
  * `forceRelease` and `adoptLease` need these names.
  *
  * @throws BadRequestException BAD_KEY
@@ -85,7 +87,8 @@ export function checkReservedSuffixes(context: ContextLike, keys: readonly strin
     if (!name.includes(PERMIT_INFIX) && !name.endsWith(RUN_MARKER_SUFFIX)) continue;
     const message =
       `The key ${quoteKey(name)} cannot be locked, because names that contain "${PERMIT_INFIX}" or end with ` +
-      `"${RUN_MARKER_SUFFIX}" are reserved for permits and run markers. Encode user input in keys, as with encodeURIComponent()`;
+      `"${RUN_MARKER_SUFFIX}" are reserved for permits and run markers. ` +
+      'Encode user input in keys, as with encodeURIComponent()';
     throw new BadRequestException(traceIdOf(context), ErrorCode.BAD_KEY, message).withDetails('key', name);
   }
 }

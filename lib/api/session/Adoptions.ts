@@ -1,6 +1,6 @@
 /**
- * `adoptLease`: takes over a lock that another lease has handed over. An adoption is an extension that also replaces the
- * lock's token with a new one, so that only one of several processes with the same hand-over can succeed.
+ * `adoptLease`: takes over a lock that another lease has handed over. An adoption is an extension that also replaces
+ * the lock's token with a new one, so that only one of several processes with the same hand-over can succeed.
  */
 import type { AcquireSession } from '../../acquire/AcquireSession';
 import type { ContextLike } from '../../contract/Context';
@@ -16,8 +16,8 @@ import { InFlight } from '../../runtime/InFlight';
 
 export class Adoptions {
   /**
-   * The adoptions that reached no quorum, by the token that was handed over. Some masters may have the new token already, so a
-   * second try has to use the same one, or those masters would take the lock for another client's.
+   * The adoptions that reached no quorum, by the token that was handed over. Some masters may have the new token
+   * already, so a second try has to use the same one, or those masters would take the lock for another client's.
    */
   readonly #undecided = new Map<string, { readonly quorumLock: QuorumLock; readonly expiresAtMs: number }>();
   /** The adoptions that have not settled, which `close` waits for. */
@@ -63,7 +63,8 @@ export class Adoptions {
         }
         const grant = { quorumLock, validity: result.validity, fencingToken };
         const lease = session.createLease(context, keys.map(lockNameOf), grant, null, policy);
-        // A master that missed the adoption may still have a longer TTL. The lease's expiry has to release the lock there.
+        // A master that missed the adoption may still have a longer TTL. The lease's expiry has to release the lock
+        // there.
         if (ttlMs < quorumLock.longestTtlMs) lease.watchExpiry();
         return lease;
       }
@@ -78,7 +79,9 @@ export class Adoptions {
     }
   }
 
-  /** An entry is dropped after twice the longest TTL, when the lock has expired even on a master that ran the call late. */
+  /**
+   * An entry is dropped after twice the longest TTL, when the lock has expired even on a master that ran the call late.
+   */
   #rememberUndecided(token: string, quorumLock: QuorumLock): void {
     const nowMs = performance.now();
     for (const [earlierToken, { expiresAtMs }] of this.#undecided) {

@@ -1,8 +1,8 @@
 /**
  * How a `RedisLock` opens and closes. `open` and `close` may be called in any order, at any time and concurrently.
  *
- * An *opening* connects to the masters and creates the session (`openSession.ts`). Only one runs at a time, and everybody who
- * needs the lock open shares it:
+ * An *opening* connects to the masters and creates the session (`openSession.ts`). Only one runs at a time, and
+ * everybody who needs the lock open shares it:
  *
  * | Who                              | Waits                                                                        |
  * | -------------------------------- | ---------------------------------------------------------------------------- |
@@ -10,12 +10,12 @@
  * | a call that opens on first use   | as long, or until its own timeout if that is later, but see `outage_timeout` |
  * | a probe (`isReady`, `getStatus`) | not at all                                                                   |
  *
- * An overdue opening goes on while a call is waiting for it. Starting again instead would repeat every warning, and would
- * never get through a start that takes longer than `connect_timeout`, as when Redis loads its data.
+ * An overdue opening goes on while a call is waiting for it. Starting again instead would repeat every warning, and
+ * would never get through a start that takes longer than `connect_timeout`, as when Redis loads its data.
  *
- * `outage_timeout` limits the calls as it does on an open lock, as soon as the masters are known to be down. The opening
- * then goes on without them, so that a later call finds the lock open. Only the call that starts the very first opening is
- * exempt until that is overdue, because Redis may be starting together with the application.
+ * `outage_timeout` limits the calls as it does on an open lock, as soon as the masters are known to be down. The
+ * opening then goes on without them, so that a later call finds the lock open. Only the call that starts the very first
+ * opening is exempt until that is overdue, because Redis may be starting together with the application.
  */
 import { CallBudget } from '../../acquire/CallBudget';
 import type { LockConfig } from '../../config/LockConfig';
@@ -39,12 +39,15 @@ import { type LockStatus, NOT_OPEN_STATUS } from './status';
 /** After a failed opening, probes do not start another for this long, so that a process can log the status and exit. */
 const PROBE_RETRY_DELAY_MS = 1_000;
 
-/** The pause between two openings for the same calls. Without it, they would spin if a subclass's `open` fails at once. */
+/**
+ * The pause between two openings for the same calls. Without it, they would spin if a subclass's `open` fails at once.
+ */
 const REOPEN_DELAY_MS = 50;
 
 /**
  * After a failed opening, the masters count as still down unless the next one connects within this time. A master that
- * hangs gives no other sign, and a call should not have to wait for `connect_timeout` to learn that nothing has changed.
+ * hangs gives no other sign, and a call should not have to wait for `connect_timeout` to learn that nothing has
+ * changed.
  */
 const RECONNECT_GRACE_MS = 250;
 
@@ -94,15 +97,17 @@ interface Demand {
 
 export class Lifecycle {
   /**
-   * Set by the subcommands for operators. Empty masters may have lost locks that an unreachable one still has, so a process
-   * that was started to find out what is wrong must not declare them a new installation.
+   * Set by the subcommands for operators. Empty masters may have lost locks that an unreachable one still has, so a
+   * process that was started to find out what is wrong must not declare them a new installation.
    */
   isOnlyLooking = false;
   #state: State = { kind: 'closed' };
   #closing = new AbortController();
   readonly #openCalls = new Set<Waiter>();
   #demand: Demand | null = null;
-  /** When the first of the openings that have found no quorum began, on the monotonic clock. Infinity if there is none. */
+  /**
+   * When the first of the openings that have found no quorum began, on the monotonic clock. Infinity if there is none.
+   */
   readonly #outage = { sinceMs: Infinity };
   /** The masters as the last opening found them, if it failed or is overdue. */
   #closedStatus = NOT_OPEN_STATUS;
@@ -170,7 +175,9 @@ export class Lifecycle {
     });
   }
 
-  /** A waiter that joins an overdue opening gets a `connect_timeout` of its own. Any other shares that of the opening. */
+  /**
+   * A waiter that joins an overdue opening gets a `connect_timeout` of its own. Any other shares that of the opening.
+   */
   #minDeadlineMs(): number {
     return this.#overdueOpening === null ? -Infinity : performance.now() + this.owner.config().options.connectTimeoutMs;
   }
@@ -182,8 +189,8 @@ export class Lifecycle {
   // Opening on demand.
 
   /**
-   * Opens the lock for a call that needs it. A call after `close` does not open it again, because nobody would close those
-   * connections, and they would keep a process alive that is trying to exit.
+   * Opens the lock for a call that needs it. A call after `close` does not open it again, because nobody would close
+   * those connections, and they would keep a process alive that is trying to exit.
    *
    * @param timeoutMs how long the call is willing to wait, or null if `options.retries` decides that
    * @throws NOT_OPENED after `close`, the signal's reason, and the errors of {@link open}
@@ -350,8 +357,8 @@ export class Lifecycle {
   }
 
   /**
-   * Fails the waiters whose time is up, and returns whether the opening is to continue. If it is not, the waiters get its
-   * error instead, after it has closed its connections.
+   * Fails the waiters whose time is up, and returns whether the opening is to continue. If it is not, the waiters get
+   * its error instead, after it has closed its connections.
    *
    * @param areMastersDown whether there is evidence of an outage, as opposed to a connection that is just being made
    */

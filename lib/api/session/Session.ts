@@ -1,4 +1,7 @@
-/** Everything that exists between one `open` and its `close`: the masters, the queues, the held leases and their renewal. */
+/**
+ * Everything that exists between one `open` and its `close`: the masters, the queues, the held leases and their
+ * renewal.
+ */
 import type { AcquireSession } from '../../acquire/AcquireSession';
 import type { LocalWaiter } from '../../acquire/LocalQueue';
 import { LocalQueues } from '../../acquire/LocalQueues';
@@ -91,10 +94,10 @@ export class Session implements AcquireSession, LeaseSession {
   }
 
   /**
-   * Closes the session. A drain comes first: it waits for the holders, and serves only the calls that they need in order
-   * to finish. Then every wait ends with CLOSED, what is still held is released unless `release_on_close` is off, and the
-   * connections are closed. Rounds in flight are awaited; each ends within `node_timeout`, or twice that after a
-   * reconnection.
+   * Closes the session. A drain comes first: it waits for the holders, and serves only the calls that they need in
+   * order to finish. Then every wait ends with CLOSED, what is still held is released unless `release_on_close` is off,
+   * and the connections are closed. Rounds in flight are awaited; each ends within `node_timeout`, or twice that after
+   * a reconnection.
    *
    * @param drainMs the longest time to wait for the holders
    */
@@ -140,8 +143,9 @@ export class Session implements AcquireSession, LeaseSession {
   /**
    * A shutdown handler usually exits right after `close`, and nothing else would show that it has cut work off.
    *
-   * @returns null if all holders have finished, or else a promise that resolves once the warning is out. Node prints a process
-   *   warning in the next tick. In an outage, `close` has no socket to wait for, and the exit would come before that tick
+   * @returns null if all holders have finished, or else a promise that resolves once the warning is out. Node prints a
+   *   process warning in the next tick. In an outage, `close` has no socket to wait for, and the exit would come before
+   *   that tick
    */
   #warnOfUnfinishedDrain(drainMs: number): Promise<void> | null {
     const keys = nameFirstKey(this.leases.validLeases().flatMap((lease) => lease.keys));
@@ -153,15 +157,16 @@ export class Session implements AcquireSession, LeaseSession {
   }
 
   /**
-   * A caller of `acquireLock` has no signal. If a container closes the lock before the component that is using it, another
-   * process can acquire the key while the job is still running, and only the log can show that.
+   * A caller of `acquireLock` has no signal. If a container closes the lock before the component that is using it,
+   * another process can acquire the key while the job is still running, and only the log can show that.
    */
   #describeHoldersWithoutSignal(): string | null {
     const keys = nameFirstKey(this.leases.validBoundKeys());
     if (keys === null || !this.options.releaseOnClose) return null;
     return (
-      `close() is releasing the lock ${keys}. A caller of acquireLock() or tryAcquireLock() is not told, and may still be working. ` +
-      'Call releaseLock() before close(), or set options.release_on_close to false to let such locks expire'
+      `close() is releasing the lock ${keys}. A caller of acquireLock() or tryAcquireLock() is not told, and may ` +
+      'still be working. Call releaseLock() before close(), ' +
+      'or set options.release_on_close to false to let such locks expire'
     );
   }
 

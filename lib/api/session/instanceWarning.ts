@@ -43,9 +43,10 @@ export function countInstance(
   shared[INSTANCES] = [...open, { origin, masterSet: new WeakRef(masterSet), hasWarned: shouldWarn }];
   if (!shouldWarn) return null;
   return (
-    `${alike.length + 1} RedisLock instances were created ${client === undefined ? 'for the same masters' : 'from one client'} ` +
-    'and are still open in this process. Each has its own connections, so create one and share it, or close each ' +
-    'one after use. If your modules are hot-reloaded, keep the instance on globalThis'
+    `${alike.length + 1} RedisLock instances were created ` +
+    `${client === undefined ? 'for the same masters' : 'from one client'} and are still open in this process. ` +
+    'Each has its own connections, so create one and share it, or close each one after use. If your modules are ' +
+    'hot-reloaded, keep the instance on globalThis'
   );
 }
 

@@ -26,8 +26,8 @@ export interface MasterStatus {
   /** The 99th percentile of the last 100 round trips, in milliseconds. Null until there has been one. */
   readonly slowRoundTripMs: number | null;
   /**
-   * Why the master does not vote, or why a `ready` master rejects writes, in the form `kind: explanation`. An example is
-   * `unreachable: connect ECONNREFUSED 10.0.0.1:6379`. Null while the master is healthy.
+   * Why the master does not vote, or why a `ready` master rejects writes, in the form `kind: explanation`. An example
+   * is `unreachable: connect ECONNREFUSED 10.0.0.1:6379`. Null while the master is healthy.
    */
   readonly lastError: string | null;
   /** When `lastError` occurred, by this process's clock, in ISO 8601 format. Null if `lastError` is null. */
@@ -56,15 +56,22 @@ export interface LockStatus {
   readonly isOpen: boolean;
   /** Whether enough masters can vote to grant a lock, as far as this process knows. */
   readonly canLock: boolean;
-  /** How many masters must grant a lock: a majority, unless `options.quorum` raises it. It is 0 until the masters are known. */
+  /**
+   * How many masters must grant a lock: a majority, unless `options.quorum` raises it. It is 0 until the masters are
+   * known.
+   */
   readonly quorum: number;
-  /** One entry per master. Empty while the instance is not open, except after a failed `open`, to show why it failed. */
+  /**
+   * One entry per master. Empty while the instance is not open, except after a failed `open`, to show why it failed.
+   */
   readonly masters: readonly MasterStatus[];
   /** The number of locks that this instance holds. */
   readonly held: number;
   /** The number of this instance's calls that are waiting for a lock. */
   readonly waiters: number;
-  /** The locks that this instance holds, oldest first, up to 100. The list is truncated if `held` exceeds its length. */
+  /**
+   * The locks that this instance holds, oldest first, up to 100. The list is truncated if `held` exceeds its length.
+   */
   readonly leases: readonly LeaseStatus[];
   /**
    * This instance's waiting calls, grouped by their keys, up to 100 groups. The list is truncated if `waiters` exceeds

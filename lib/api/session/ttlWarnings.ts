@@ -16,8 +16,8 @@ const UNIT_HINT = 'Note that every TTL and timeout is in milliseconds';
 const isRunMarker = (keys: readonly string[]): boolean => keys.some((key) => key.endsWith(RUN_MARKER_SUFFIX));
 
 /**
- * A quarantine lasts for `restart_guard`. A lock with a longer TTL can still be held when a master that lost it votes again.
- * A single master is never quarantined, so there the limit matters only once more servers are added.
+ * A quarantine lasts for `restart_guard`. A lock with a longer TTL can still be held when a master that lost it votes
+ * again. A single master is never quarantined, so there the limit matters only once more servers are added.
  */
 export function warnIfTtlTooLong(
   { options, masterSet }: WarningSession,

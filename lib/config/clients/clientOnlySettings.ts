@@ -1,4 +1,6 @@
-/** Recognizes the options that a Redis client may need to connect, and that the lock copies only from the client itself. */
+/**
+ * Recognizes the options that a Redis client may need to connect, and that the lock copies only from the client itself.
+ */
 
 const ADDRESS_OR_SENTINEL_OPTION = /^(?:natMap|nodeAddressMap|dnsLookup|sentinelTLS|enableTLSForSentinelMode)\b/;
 const SOCKET_OPTION = /^(?:tls|ssl|socket)\.(?:checkServerIdentity|lookup|pfx)\b/;

@@ -12,7 +12,9 @@ import { TLS_KEYS } from '../tls/tls';
 /** Matches the path of a section that may hold the options of a client. */
 const OPTIONS_PATH = /^(?:(?:options|connection|connections(?:\.[^.]+)?)\.)?(?:(?:socket|redis|\w+Options)\.)?$/;
 
-/** The sections that give a client further commands or reply types. They hold functions, none of which the lock needs. */
+/**
+ * The sections that give a client further commands or reply types. They hold functions, none of which the lock needs.
+ */
 const CODE_SECTIONS: readonly string[] = ['scripts', 'modules', 'functions', 'typeMapping'];
 
 /** The code that was taken out of a configuration, by its full key. */

@@ -5,9 +5,9 @@ import type { HostAndPort, TlsSettings } from '../MasterEndpoint';
 
 /**
  * Lets a server that is announced by IP address present a certificate for one of the configured host names. Hosted
- * clusters, such as Azure's, have one certificate for the cluster's name and none for the nodes' addresses, and Sentinels
- * announce a promoted replica by its address. This trusts no one new: whoever has that certificate could already answer
- * at the configured name.
+ * clusters, such as Azure's, have one certificate for the cluster's name and none for the nodes' addresses, and
+ * Sentinels announce a promoted replica by its address. This trusts no one new: whoever has that certificate could
+ * already answer at the configured name.
  *
  * Settings with their own `servername` or identity check are returned unchanged.
  *

@@ -12,8 +12,8 @@ import type { Section } from '../Section';
 import { type IdentityCheck, withIdentityCheck } from './tls';
 
 /**
- * The connection's own TLS settings take precedence, whether they come from `tls`, from the URL or from a shared section.
- * Only `checkServerIdentity` always applies, because it may pin a certificate.
+ * The connection's own TLS settings take precedence, whether they come from `tls`, from the URL or from a shared
+ * section. Only `checkServerIdentity` always applies, because it may pin a certificate.
  */
 export function withSocketTls(connection: ConnectionConfig, functions: UnreadFunctions): ConnectionConfig {
   const { section, endpoint } = connection;

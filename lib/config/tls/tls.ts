@@ -158,7 +158,8 @@ export function rejectUnusedTlsSettings(unused: Section, connection: Section | n
     hasSentinelTls ? PASS_THE_CLIENT : `Replace it with ${own.fullKey(replacement)}${suffix}`;
   const problem =
     connection === null
-      ? "is a TLS setting that has no effect here. The lock copies your client's settings, so set it on the client and remove it here"
+      ? 'is a TLS setting that has no effect here. ' +
+        "The lock copies your client's settings, so set it on the client and remove it here"
       : `is a TLS setting that no connection uses. ${advice(connection)}`;
   throw configError(unused.fullKey(key), problem).withCode(ErrorCode.BAD_CONNECTION);
 }

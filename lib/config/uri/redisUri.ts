@@ -83,8 +83,8 @@ export function splitUris(list: string): readonly string[] {
 }
 
 /**
- * Parses the URI of a master, a Sentinel group or a cluster. The built-in `URL` class is not used, because it treats several hosts as one
- * and does not allow credentials before a socket path.
+ * Parses the URI of a master, a Sentinel group or a cluster. The built-in `URL` class is not used, because it treats
+ * several hosts as one and does not allow credentials before a socket path.
  *
  * @param key the setting that holds the URI, for messages
  * @throws ConfigException BAD_CONNECTION

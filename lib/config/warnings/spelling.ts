@@ -21,11 +21,14 @@ const FOREIGN_NAMES: ReadonlyMap<string, string> = new Map([
   ['database', 'db'],
 ]);
 
-/** What is wrong with a value for `logger` or `counters` that is still in the configuration once it has been flattened. */
+/**
+ * What is wrong with a value for `logger` or `counters` that is still in the configuration once it has been flattened.
+ */
 const MISUSED_OBJECTS = new Map([
   [
     'logger',
-    'it is not a logger. For logging, set options.logger to console, a pino or winston logger, or another object with a warn method',
+    'it is not a logger. ' +
+      'For logging, set options.logger to console, a pino or winston logger, or another object with a warn method',
   ],
   [
     'counters',
@@ -35,7 +38,8 @@ const MISUSED_OBJECTS = new Map([
 
 /** Users mean either of two limits by this name. */
 const MISPLACED_TIMEOUT =
-  'options.timeout is ignored. The time to wait for a lock belongs in mutex(), as in lock.mutex(key, { timeout: 5000 }), and the time to connect in options.connect_timeout';
+  'options.timeout is ignored. The time to wait for a lock belongs in mutex(), as in lock.mutex(key, { timeout: ' +
+  '5000 }), and the time to connect in options.connect_timeout';
 
 export function isKnown(key: string, known: readonly string[]): boolean {
   if (known.includes(authKeyOf(key) ?? key.replace(LIST_ENTRY, '$1$2'))) return true;
@@ -56,7 +60,10 @@ export function closestKey(key: string, known: readonly string[]): string | null
   return minDistance <= maxDistance ? (known[distances.indexOf(minDistance)] ?? null) : null;
 }
 
-/** Says that a key is ignored, and what it may have been meant to be. The value is omitted, because it may be a password. */
+/**
+ * Says that a key is ignored, and what it may have been meant to be. The value is omitted, because it may be a
+ * password.
+ */
 export function describeUnknownKey(section: Section, key: string, known: readonly string[]): string {
   const [first = key] = key.split('.');
   const problem = MISUSED_OBJECTS.get(first);
@@ -79,7 +86,10 @@ export function describeUnknownKey(section: Section, key: string, known: readonl
  */
 export function safeAdvice(name: string, remedy: string): string {
   if (!['db', 'port', 'key_prefix'].includes(name)) return `To apply it, ${remedy}`;
-  return `If running processes have this setting too, remove it, because applying it would move the locks away from theirs. Otherwise, ${remedy}`;
+  return (
+    'If running processes have this setting too, ' +
+    `remove it, because applying it would move the locks away from theirs. Otherwise, ${remedy}`
+  );
 }
 
 export const missingSpaceRemedy = (name: string): string =>

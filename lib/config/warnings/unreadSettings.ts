@@ -1,7 +1,7 @@
 /**
- * The rule for settings that nothing reads. Applications pass one object to their Redis client, their queue and the lock,
- * so such a setting causes only a warning. There are three exceptions: it asks for TLS on a connection without it, it
- * names another database, or it misspells a setting that affects mutual exclusion.
+ * The rule for settings that nothing reads. Applications pass one object to their Redis client, their queue and the
+ * lock, so such a setting causes only a warning. There are three exceptions: it asks for TLS on a connection without
+ * it, it names another database, or it misspells a setting that affects mutual exclusion.
  *
  * Neither applying nor rejecting more of them is safe. Running processes ignore the setting, so applying it could move
  * the locks away from theirs, and rejecting it would stop a program that works.
@@ -33,8 +33,10 @@ import { CLIENT_SECTIONS, rejectUnusedTlsSettings, requestsTls } from '../tls/tl
 const ROOT_KEYS = ['connections', 'connection', 'credentials', 'credential', 'options', 'descriptor', 'type'];
 
 /** Matches a word that makes a key resemble an address or a database. */
-const PLACE_WORD =
-  /^(?:host(?:name)?s?|ip|port|ur[il]s?|path|addr(?:ess)?|endpoints?|servers|nodes|clusters?|sentinels|discovery|db\w*|database)$/;
+const PLACE_WORD = new RegExp(
+  '^(?:host(?:name)?s?|ip|port|ur[il]s?|path|addr(?:ess)?|endpoints?|' +
+    'servers|nodes|clusters?|sentinels|discovery|db\\w*|database)$',
+);
 
 const SAFETY_OPTIONS = new Map<string, string | number>(Object.entries(SAFETY_DEFAULTS));
 
@@ -170,8 +172,8 @@ function rejectMisspeltOption({ section, known }: Part, key: string): void {
 }
 
 /**
- * An unknown top-level section or a `natMap` is reported once, rather than for each key in it. Other keys of `tls` or `socket` may be in
- * use, so a warning must not advise removing that whole section.
+ * An unknown top-level section or a `natMap` is reported once, rather than for each key in it. Other keys of `tls` or
+ * `socket` may be in use, so a warning must not advise removing that whole section.
  */
 const reportedName = (section: Section, key: string): string =>
   clientOnlyNameOf(key) ??
@@ -189,7 +191,8 @@ function unreadKeyWarnings(part: Part): readonly string[] {
     if (key === 'database' && known.includes('db') && section.text(key) === section.text('db')) continue;
     const name = isKnown(reportedName(section, key), known) ? key : reportedName(section, key);
     const warning = isJoined
-      ? `${section.fullKey(joined)} is ignored because it is joined to its value. To apply it, ${missingSpaceRemedy(joined)}`
+      ? `${section.fullKey(joined)} is ignored because it is joined to its value. ` +
+        `To apply it, ${missingSpaceRemedy(joined)}`
       : isKnown(key, known)
         ? `${printable(key)} at the top level is ignored because the connections have their own sections`
         : describeUnreadKey(part, name);

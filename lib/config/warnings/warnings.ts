@@ -40,7 +40,9 @@ export function emptySectionWarnings(settings: ConfigSource, connections: readon
     .filter((key) => Array.isArray(values[key]) || StringConverter.toNullableString(values[key]) === '[object Object]')
     .map(
       (key) =>
-        `${printable(key)} is an empty section or list, so its default applies, and this process may not exclude processes that set it. Remove the setting, or set a single value. A new key_prefix, db or port moves the locks. ${STOP_FIRST}`,
+        `${printable(key)} is an empty section or list, so its default applies, and this process may not exclude ` +
+        'processes that set it. ' +
+        `Remove the setting, or set a single value. A new key_prefix, db or port moves the locks. ${STOP_FIRST}`,
     );
 }
 

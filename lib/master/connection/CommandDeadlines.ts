@@ -19,10 +19,15 @@ import { Timer, afterPendingIo } from '../../runtime/Timer';
  */
 export const MAX_SILENCE_FACTOR = 4;
 
-/** Replies that keep arriving extend the wait for a vote only up to this many timeouts, so that no backlog builds up. */
+/**
+ * Replies that keep arriving extend the wait for a vote only up to this many timeouts, so that no backlog builds up.
+ */
 const MAX_BACKLOG_FACTOR = 8;
 
-/** Answered commands are removed at least this many at a time, because `splice` is too slow to be called for every reply. */
+/**
+ * Answered commands are removed at least this many at a time, because `splice` is too slow to be called for every
+ * reply.
+ */
 const MIN_REMOVED_AT_ONCE = 64;
 
 /** Makes the caller of an overdue command give up. */
@@ -95,7 +100,8 @@ export class CommandDeadlines {
     const unusedMs = Math.max(nowMs - this.#lastSentMs, wallMs - this.#lastSentWallMs);
     this.#lastSentMs = nowMs;
     this.#lastSentWallMs = wallMs;
-    // A lost timer means that the clock may have been replaced too, so the start times can no longer be compared with it.
+    // A lost timer means that the clock may have been replaced too, so the start times can no longer be compared with
+    // it.
     if (this.#timer?.isLost === true) {
       this.#stopTimer();
       this.#startedMs.fill(nowMs);
@@ -178,8 +184,8 @@ export class CommandDeadlines {
   }
 
   /**
-   * After a stall of this process, timers fire before sockets are read, so the reply may already have arrived. So may the
-   * answer to a step of connecting, which restarts the timeout.
+   * After a stall of this process, timers fire before sockets are read, so the reply may already have arrived. So may
+   * the answer to a step of connecting, which restarts the timeout.
    */
   #expireUnlessAnswered(nowMs: number, hasRested: boolean): void {
     const { lastReplyMs } = this;

@@ -12,8 +12,9 @@
 const TRUSTED_MS = 5;
 
 /**
- * A connection with many callers repeats the check this often, so that the trust is renewed before it runs out. Otherwise
- * every call of a batch would run INFO, because none of them can rely on a check that has not been answered yet.
+ * A connection with many callers repeats the check this often, so that the trust is renewed before it runs out.
+ * Otherwise every call of a batch would run INFO, because none of them can rely on a check that has not been answered
+ * yet.
  */
 const RENEWAL_INTERVAL_MS = 1;
 

@@ -1,6 +1,6 @@
 /**
- * Loads the code that needs ioredis. Applications often mock that package in their unit tests. A mock lacks the classes that this
- * library extends, so a static import would throw even for `memory://`.
+ * Loads the code that needs ioredis. Applications often mock that package in their unit tests. A mock lacks the classes
+ * that this library extends, so a static import would throw even for `memory://`.
  */
 
 import type { Connection } from './Connection';
@@ -12,8 +12,9 @@ export function loadConnectionClass(): typeof Connection {
 }
 
 /**
- * Loads the class while the package is being imported. By the time of the first connection, a test may have stubbed the file
- * system, so that Node cannot read the files, or reset the module registry, so that they would load a second copy of the library.
+ * Loads the class while the package is being imported. By the time of the first connection, a test may have stubbed the
+ * file system, so that Node cannot read the files, or reset the module registry, so that they would load a second copy
+ * of the library.
  */
 export function preloadConnectionClass(): void {
   try {

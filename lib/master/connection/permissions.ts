@@ -48,7 +48,10 @@ export function describeMissingPermissions(
   const optionalNote = optional.length === 0 ? '' : `, and the optional ${optional.join(' ')}`;
   const command = ['ACL SETUSER', ...[user, ...required, ...optional].map(shellQuote)].join(' ');
   const uncheckedNote = describeUncheckedPatterns(deniedByAcl, checks);
-  return `the ACL user lacks ${required.join(' ')}${optionalNote}; run this command, ${THEN_SAVE_USERS}: ${command}${uncheckedNote}`;
+  return (
+    `the ACL user lacks ${required.join(' ')}${optionalNote}; ` +
+    `run this command, ${THEN_SAVE_USERS}: ${command}${uncheckedNote}`
+  );
 }
 
 /**
@@ -59,7 +62,10 @@ export function describeMissingPermissions(
  */
 export function describeMissingDatabase(denied: readonly FailedCheck[], db: number): string | null {
   if (!denied.some(({ error }) => error.message.includes('access database'))) return null;
-  return `the ACL user may not use database ${db}; add ${db} to the user's databases (db=), or configure the db in which your other processes lock`;
+  return (
+    `the ACL user may not use database ${db}; add ${db} to the user's databases (db=), or configure the db in ` +
+    'which your other processes lock'
+  );
 }
 
 /** Quotes a word so that it can be pasted into both redis-cli and a shell. */

@@ -32,15 +32,16 @@ export function warnAboutServer(
   // If INFO is denied, the handshake has already warned that the policy cannot be checked.
   if (policy === null && server.allowsInfo) {
     warn(
-      `The eviction policy of Redis master ${label} is unknown, because the server does not report it. Many hosted services ` +
-        `evict keys by default, including held locks, so make sure that maxmemory-policy is noeviction. ${ADVICE_FOR_CACHE}`,
+      `The eviction policy of Redis master ${label} is unknown, because the server does not report it. Many ` +
+        'hosted services evict keys by default, ' +
+        `including held locks, so make sure that maxmemory-policy is noeviction. ${ADVICE_FOR_CACHE}`,
       `unknown eviction ${runId}`,
     );
   }
   if (policy !== null && policy !== 'noeviction') {
     warn(
-      `Redis master ${label} may evict locks and let jobs run twice when it is full, because its maxmemory-policy is ${policy}. ` +
-        `Set it to noeviction. ${ADVICE_FOR_CACHE}`,
+      `Redis master ${label} may evict locks and let jobs run twice when it is full, because its ` +
+        `maxmemory-policy is ${policy}. Set it to noeviction. ${ADVICE_FOR_CACHE}`,
       `eviction ${runId}`,
     );
   }
@@ -53,10 +54,12 @@ export function warnAboutServer(
   if (endpoint.target.kind === 'sentinel' && server.hasMinReplicas !== true) {
     // With one replica, or with a value of 2, the promoted server would reject writes after a failover.
     const remedy =
-      'To limit this, run two replicas, and then set min-replicas-to-write 1 and min-replicas-max-lag 1 on every server';
+      'To limit this, run two replicas, ' +
+      'and then set min-replicas-to-write 1 and min-replicas-max-lag 1 on every server';
     const subject =
       server.hasMinReplicas === null
-        ? `The replication settings of Redis master ${label} cannot be read with INFO. Without min-replicas-to-write, it`
+        ? `The replication settings of Redis master ${label} cannot be read with INFO. Without ` +
+          'min-replicas-to-write, it'
         : `Redis master ${label}`;
     warn(`${subject} would keep granting locks if it were cut off from its Sentinels and replaced. ${remedy}`);
   }
@@ -82,7 +85,10 @@ function sharedPrimaryWarning(mastersOnServer: readonly Master[]): string {
     'failover, no lock can be acquired for at least options.restart_guard.';
   const toMove = slots.slice(1).join(' and ');
   if (slots.length < VOTING_SLOTS) {
-    return `${problem} Move ${toMove} to a primary that serves none of the slots 5399, 10845 and 16305; add one if necessary.`;
+    return (
+      `${problem} Move ${toMove} to a primary that serves none of the slots 5399, ` +
+      '10845 and 16305; add one if necessary.'
+    );
   }
   return (
     `${problem} Move ${toMove} to two other primaries, and wait for "redlock status --all" to succeed in between. ` +

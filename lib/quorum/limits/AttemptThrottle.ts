@@ -2,8 +2,8 @@
  * Keeps the attempts of many processes from prolonging an overload.
  *
  * An attempt that times out still runs, must be deleted again, and is retried. A call then costs the masters several
- * times as much as usual, so they would stay too slow to vote for as long as calls keep arriving. After lasting timeouts,
- * the calls that have piled up therefore take turns, under a limit that follows the speed of the replies.
+ * times as much as usual, so they would stay too slow to vote for as long as calls keep arriving. After lasting
+ * timeouts, the calls that have piled up therefore take turns, under a limit that follows the speed of the replies.
  */
 
 import { MasterError } from '../../master/errors';
@@ -97,8 +97,8 @@ export class AttemptThrottle {
       if (this.#timeouts?.slowStart === null && !wasAlmostLate(result)) this.#timeouts = null;
       return;
     }
-    // With a long `node_timeout`, the grants of overloaded masters are too late to count before anything times out. For a
-    // short TTL, even idle masters can be too late.
+    // With a long `node_timeout`, the grants of overloaded masters are too late to count before anything times out. For
+    // a short TTL, even idle masters can be too late.
     const wasLate = ttlMs > ROUND_LIMIT_MS && hasLateVote(result.masterVotes);
     if (wasLate || result.masterVotes.some(hasTimedOut)) this.#onTimedOut();
   }
@@ -109,11 +109,11 @@ export class AttemptThrottle {
   }
 
   #isExempt({ startedMs, isLast }: ThrottledCall, { firstMs, latestMs }: Timeouts): boolean {
-    // A backlog is assumed to last as long again as the timeouts did. Later calls are the load that the masters carried before,
-    // and must not be kept waiting because a server has merely become slower.
+    // A backlog is assumed to last as long again as the timeouts did. Later calls are the load that the masters carried
+    // before, and must not be kept waiting because a server has merely become slower.
     if (startedMs - latestMs > latestMs - firstMs) return true;
-    // A call must not fail without asking masters that may be healthy again. But on overloaded ones, the last attempts of a
-    // whole backlog would cause the next timeouts.
+    // A call must not fail without asking masters that may be healthy again. But on overloaded ones, the last attempts
+    // of a whole backlog would cause the next timeouts.
     const seemsOver = !this.hasSeenOverload && isOlderThan(latestMs, this.timeoutMs);
     return isLast && (startedMs >= latestMs || seemsOver);
   }
@@ -142,7 +142,9 @@ export class AttemptThrottle {
     timeouts.slowStart.onTimedOut();
   }
 
-  /** The nearest quorum decides an attempt. A master beyond it would raise the lowest limit until it protected nobody. */
+  /**
+   * The nearest quorum decides an attempt. A master beyond it would raise the lowest limit until it protected nobody.
+   */
   get #quorumRoundTripMs(): number {
     const ascendingMs = this.masters.map(({ roundTrips }) => roundTrips.minMs).sort((left, right) => left - right);
     return ascendingMs[this.quorum - 1] ?? Infinity;
@@ -159,7 +161,10 @@ function hasTimedOut({ vote }: MasterVote): boolean {
   return vote?.kind === 'none' && vote.error.kind === 'timeout';
 }
 
-/** With a long `node_timeout`, overloaded masters keep granting some locks just in time, which is no sign of their recovery. */
+/**
+ * With a long `node_timeout`, overloaded masters keep granting some locks just in time, which is no sign of their
+ * recovery.
+ */
 function wasAlmostLate(result: AttemptResult): boolean {
   return result.kind === 'granted' && result.validity.stopwatch.elapsedMs() > MAX_TIMEOUT_MS;
 }

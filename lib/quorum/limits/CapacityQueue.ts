@@ -17,7 +17,8 @@ export class CapacityQueue {
 
   /**
    * @param deadlineMs on the monotonic clock
-   * @returns whether the caller may start its round. If so, it already counts against the limit, and must leave it afterwards.
+   * @returns whether the caller may start its round. If so, it already counts against the limit, and must leave it
+   *   afterwards.
    */
   async wait(deadlineMs = Infinity, signal: AbortSignal | null = null): Promise<boolean> {
     if (this.#isClosed) return false;
@@ -40,7 +41,8 @@ export class CapacityQueue {
   /** Wakes the first caller that is still waiting, and returns whether there was one. */
   next(): boolean {
     while (this.#waiters.size > 0) {
-      // Every entry that the cursor has passed is deleted, so it never reaches the end, after which it would see no additions.
+      // Every entry that the cursor has passed is deleted, so it never reaches the end, after which it would see no
+      // additions.
       const waiter = this.#cursor.next().value as WakeableTimer;
       this.#waiters.delete(waiter);
       if (waiter.wake('ready')) return true;

@@ -5,8 +5,8 @@
 const CAPACITY_FRACTION = 0.75;
 
 /**
- * A lease with less validity than this is renewed whatever has failed before. The limit needs eight round trips to open again,
- * so on a distant or slow master it would otherwise lose the locks that it is meant to save.
+ * A lease with less validity than this is renewed whatever has failed before. The limit needs eight round trips to open
+ * again, so on a distant or slow master it would otherwise lose the locks that it is meant to save.
  */
 const URGENT_MS = 5_000;
 
@@ -14,8 +14,8 @@ const URGENT_MS = 5_000;
  * Limits how many automatic renewals this process has in flight.
  *
  * After an outage, the renewals of all processes are due at once, and would make each other time out until the locks
- * expire. So a renewal that fails is not replaced by another, and one that succeeds is replaced by two. Unlike the limit
- * on attempts, this one ignores slow replies, because locks must be renewed on a slow server too.
+ * expire. So a renewal that fails is not replaced by another, and one that succeeds is replaced by two. Unlike the
+ * limit on attempts, this one ignores slow replies, because locks must be renewed on a slow server too.
  */
 export class RenewalLimit {
   #inFlight = 0;

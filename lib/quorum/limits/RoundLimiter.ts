@@ -4,8 +4,9 @@
  * Without a limit, a burst of thousands of calls would be written to the masters at once. The process would then need
  * longer than `node_timeout` just to read the replies, and would mistake its own backlog for unresponsive masters.
  *
- * This limit protects the process. The other two in this folder protect overloaded masters, and a round passes them first:
- * `AttemptThrottle` applies to attempts, and `RenewalLimit` to automatic renewals. Releases have no further limit.
+ * This limit protects the process. The other two in this folder protect overloaded masters, and a round passes them
+ * first: `AttemptThrottle` applies to attempts, and `RenewalLimit` to automatic renewals. Releases have no further
+ * limit.
  */
 
 import { InFlight } from '../../runtime/InFlight';

@@ -23,8 +23,9 @@
     { 'not-admitted' }                                        this master may have lost data; not a vote
 
   A caller queues for only one key, the awaited key. `position`, `holderId` and `owner` refer to that key, as in
-  acquireMutex.lua, and so does `ttl` if the caller has a position. Otherwise `ttl` is the time until the last key expires,
-  or -1 if one never does. `fingerprint` has one part for each key, separated by commas. The part of a free key is empty.
+  acquireMutex.lua, and so does `ttl` if the caller has a position. Otherwise `ttl` is the time until the last key
+  expires, or -1 if one never does. `fingerprint` has one part for each key, separated by commas. The part of a free
+  key is empty.
 
   docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
@@ -122,6 +123,7 @@ if waiterId then
 end
 
 if neverExpires then remainingMs = -1 end
--- A caller that relies on a notification must try again when the awaited key expires, in order to queue for the next key.
+-- A caller that relies on a notification must try again when the awaited key expires, in order to queue for the next
+-- key.
 if willNotify and position >= 0 then remainingMs = redis.call('pttl', KEYS[awaited]) end
 return { 'taken', remainingMs, willNotify and position or -1, holderId, owner, table.concat(fingerprints, ',') }

@@ -19,8 +19,8 @@ include('requireAdmission')
 include('hashTag')
 include('collectTokens')
 
--- If the guard record covers only one key prefix, the client fills that in here (see master/ScriptAdapter.ts). Other keys
--- may be in hash slots that this script cannot read.
+-- If the guard record covers only one key prefix, the client fills that in here (see master/ScriptAdapter.ts). Other
+-- keys may be in hash slots that this script cannot read.
 local guardedPrefix = ''
 
 local cursor, pattern, count = ARGV[1], ARGV[2], ARGV[3]

@@ -2,9 +2,9 @@
   Writes a held lock of any kind to a master that lacks it: to all of its keys, or to none.
 
   The caller's lease was valid when it sent the repair, so no other client can get a quorum, and neither a waiter nor an
-  attempt may stand in the way. On a busy key they would do so all the time. A reservation is therefore replaced. Another
-  client's token is kept, because this request may have been delayed until that client had acquired the lock. The
-  caller's token is added beside it, which refuses further attempts, and remains when that client rolls back.
+  attempt may stand in the way. On a busy key they would do so all the time. A reservation is therefore replaced.
+  Another client's token is kept, because this request may have been delayed until that client had acquired the lock.
+  The caller's token is added beside it, which refuses further attempts, and remains when that client rolls back.
 
   KEYS     the lock keys
 

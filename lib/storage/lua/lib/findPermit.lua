@@ -29,7 +29,8 @@ local function searchPermits(key, permitCount)
     for distance = first, last do table.insert(keys, prefix .. permitAt(distance)) end
     local takenCount = redis.pcall('exists', unpack(keys))
     if type(takenCount) == 'number' then return takenCount == #keys end
-    -- A cluster node that serves all slots rejects one command with keys from several slots, but accepts each key alone.
+    -- A cluster node that serves all slots rejects one command with keys from several slots, but accepts each key
+    -- alone.
     for _, permitKey in ipairs(keys) do
       if redis.call('exists', permitKey) == 0 then return false end
     end

@@ -17,8 +17,9 @@ local function keepaliveKey(key, waiterId)
 end
 
 -- Whether the key has a wait queue, or this waiter still has a keepalive, which a release leaves when it pops a waiter.
--- An instance that has waited once sends its waiter id with every attempt, so usually there is neither. A grant then has
--- nobody to yield to and nothing to remove, and treats the caller as one that does not wait. An error counts as a yes.
+-- An instance that has waited once sends its waiter id with every attempt, so usually there is neither. A grant then
+-- has nobody to yield to and nothing to remove, and treats the caller as one that does not wait. An error counts as a
+-- yes.
 local function hasQueueKeys(key, waiterId)
   -- Calling keepaliveKey here would cost every free lock another closure, and a second call of queueKey.
   local queue = queueKey(key)

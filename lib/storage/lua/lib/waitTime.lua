@@ -1,5 +1,5 @@
--- Reads a caller's wait time: how long it has waited so far, in ms, and optionally a space and its ticket. The ticket is
--- the start of the wait in microseconds since the epoch, and is the same for every master. See waitQueue.ts.
+-- Reads a caller's wait time: how long it has waited so far, in ms, and optionally a space and its ticket. The ticket
+-- is the start of the wait in microseconds since the epoch, and is the same for every master. See waitQueue.ts.
 
 -- Returns how long the caller has waited, and its ticket or nil.
 local function parseWaitTime(waitTime)
@@ -8,7 +8,8 @@ local function parseWaitTime(waitTime)
   return tonumber(string.sub(waitTime, 1, space - 1)), tonumber(string.sub(waitTime, space + 1))
 end
 
--- The caller's score in a wait queue: when its wait began, in microseconds on this master's clock. Nil if TIME is denied.
+-- The caller's score in a wait queue: when its wait began, in microseconds on this master's clock. Nil if TIME is
+-- denied.
 local function waitStartMicros(waitTime)
   local time = redis.pcall('time')
   if time.err then return nil end
