@@ -12,7 +12,7 @@ const FAST_FRACTION = 1 / 16;
 /** A reply is slow if it has used up this share of the margin that the fastest one left before the timeout. */
 const SLOW_FRACTION = 1 / 4;
 
-/** A reply whose delay seems to be the server's own adds one request for each such part of that delay. */
+/** Until an overload is seen, a usual reply adds one request for each such part of the fastest one's delay. */
 const MS_PER_EXTRA_REQUEST = 40;
 
 /** How far the fastest reply moves towards each slow one, while the limit is at its lowest. */
@@ -82,7 +82,8 @@ export class SlowStart {
     const isUsual = !this.hasSeenOverload && Math.max(delayMs, this.#fastestMs) <= 2 * shorterMs;
     // The second stall of an idle server looks like an overload, so a steady delay counts even after one. The overload
     // is not forgotten, because a busy server that stalls repeatedly needs the limit from the first timeout on.
-    if (this.#isSteady(delayMs)) this.#adjust(shorterMs, Math.max(1, delayMs / MS_PER_EXTRA_REQUEST));
+    // Such a reply adds fewer requests than a usual one, or a server that is both slow and busy would be flooded again.
+    if (this.#isSteady(delayMs)) this.#adjust(shorterMs, Math.max(1, delayMs / (SLOW_FRACTION * this.timeoutMs)));
     else if (isUsual) this.#adjust(shorterMs, Math.max(1, shorterMs / MS_PER_EXTRA_REQUEST));
     else this.#adjust(delayMs, 1);
   }

@@ -49,7 +49,7 @@ describe('SlowStart', () => {
         if (event === 'timeout') slowStart.onTimedOut();
         else limitsAfter([event], slowStart);
       }
-      expect(slowStart.limit).to.equal(isRising ? 8 : 1);
+      expect(slowStart.limit).to.equal(isRising ? 3 : 1);
     });
   }
 
