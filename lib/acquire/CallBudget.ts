@@ -2,25 +2,30 @@
  * The budget of one call: until when it may do each thing, and so when it gives up. Three limits apply:
  *
  * - The *timeout* is the call's own, and counts from its start.
- * - The *retries* are `options.retries`. They are unlimited if that is -1, or if it is not configured and the call has
- *   a timeout. They last for at least the *retry window*, which is `retries` × `retry_timeout`. If the call has no
- *   timeout, both start again whenever the lock changes hands.
- * - The *outage limit* is `outage_timeout`. It applies while the call's attempts find no quorum.
+ * - The *retries* are `options.retries`. They are unlimited if that is -1, if the timeout is Infinity, or if the option
+ *   is not configured and the call has a timeout. They last for at least the *retry window*, which is `retries` ×
+ *   `retry_timeout`. If the call has no timeout, both start again whenever the lock changes hands, and after a
+ *   recovery.
+ * - The *outage limit* is `outage_timeout`. It counts from the start of the outage, and applies while the call's
+ *   attempts find no quorum.
  *
  * | The call may                      | Until                                                                         |
  * | --------------------------------- | ----------------------------------------------------------------------------- |
- * | wait for the lock to open         | the timeout, or one retry window if it has none, but at least until           |
- * |                                   | `connect_timeout`. The outage limit can end this sooner (see `Lifecycle`).    |
+ * | wait for the lock to open         | the timeout, or one retry window if it has none, but at least until the       |
+ * |                                   | opening's `connect_timeout`. The outage limit ends this sooner, except that   |
+ * |                                   | the call that starts the first opening always gets that `connect_timeout`.    |
  * | wait behind calls of this process | the timeout, whatever `retries` is, or about one retry window if it has none. |
  * | wait for a turn of the throttle   | the first of the timeout, the outage limit, and one `node_timeout`.           |
  * | wait for capacity for its round   | the timeout, but at least for one `node_timeout`.                             |
- * | wait for a recovery               | the first of the timeout, the outage limit, and 30 s after its start.         |
- * | send further rounds in an attempt | the timeout.                                                                  |
+ * | wait for a master's recovery      | the first of the timeout, the outage limit, and 30 s after the call's start.  |
+ * |                                   | A single attempt waits only if the process has never had a quorum.            |
+ * | send further rounds in an attempt | the timeout. It may always repeat one round that this process delayed itself, |
+ * |                                   | and ask for the first permit that the masters suggest.                        |
  * | retry                             | the first of the timeout, the outage limit, and the end of its retries.       |
  *
- * The last attempt starts at the limit, and is not interrupted. A timeout of 0 asks for a single attempt, which must be
- * allowed to reach a decision, so it limits nothing within that attempt. A signal or `close` ends any of these waits.
- * The recipes and the drop-in class make several calls, each with its own budget.
+ * An attempt can start as late as the limit, and is not interrupted. A timeout of 0 asks for a single attempt, which
+ * must be allowed to reach a decision, so it limits nothing within that attempt. A signal or `close` ends any of these
+ * waits. The recipes and the drop-in class make several calls, each with its own budget.
  *
  * All points in time are in ms on the monotonic clock.
  */
@@ -87,7 +92,7 @@ export class CallBudget {
     return this.timeoutMs === null && this.hasRetryLimit;
   }
 
-  /** @param earliestMs the end of a `connect_timeout` that the call has to itself */
+  /** @param earliestMs a lower bound, which gives a call that joins an overdue opening its own `connect_timeout` */
   openDeadlineMs(earliestMs: number): number {
     return Math.max(this.startedMs + (this.timeoutMs ?? this.#windowMs), earliestMs);
   }
@@ -125,8 +130,8 @@ export class CallBudget {
 
   /**
    * Returns until when the call waits for a recovery, or null if it does not. By default, a single attempt does not,
-   * because request handlers must not pile up. But a process that has never had a quorum may be a script, which would
-   * exit after the failure and abandon its copy.
+   * because request handlers must not pile up. But a process that has never had a quorum may be a short job, which
+   * would exit after the failure, before it has copied the locks to the recovering master.
    */
   beginRecoveryWait(forMs = this.isSingleAttempt && this.outage.hasHadQuorum ? 0 : Infinity): number | null {
     if (forMs === 0) return null;
@@ -181,7 +186,10 @@ export class CallBudget {
     return count;
   }
 
-  /** Counts the retry that was due at this time, and returns whether it may be made. That at the timeout always may. */
+  /**
+   * Counts the retry that was due at this time, and returns whether it may be made. The attempt at the timeout may
+   * always be sent.
+   */
   consumeRetry(dueMs: number): boolean {
     // An application's tests may fake the timers but not the clock, and then the sleep has ended before its time. The
     // deadline moves earlier by the time that was skipped, or it would never pass.
