@@ -23,7 +23,7 @@ describe('The runbook', () => {
   });
 
   it('shows every state of a master except closed in the diagram', () => {
-    const [states = ''] = matchesOf(read('lib', 'api', 'status.ts'), /readonly state: (.*);/g);
+    const [states = ''] = matchesOf(read('lib', 'api', 'session', 'status.ts'), /readonly state: (.*);/g);
     const shown = matchesOf(read('docs', 'master-states.svg'), /<text [^>]* y="\d+">([a-z]+)<\/text>/g);
 
     expect([...shown, 'closed']).to.include.members([...matchesOf(states, /'(\w+)'/g)]);
