@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
+import { ROOT } from '../support/pages';
 
-const ROOT = join(__dirname, '../..');
 const MAX_COLUMNS = 120;
 
 function findFiles(folder: string, extension: string): string[] {
@@ -21,9 +21,11 @@ function findWideLines(file: string): string[] {
 }
 
 describe(`The limit of ${MAX_COLUMNS} columns`, () => {
+  const rootPages = readdirSync(ROOT).filter((name) => name.endsWith('.md'));
+
   for (const [subject, files] of [
     ['the Lua scripts', findFiles('lib', '.lua')],
-    ['the pages', findFiles('lib', '.md')],
+    ['the pages', [...rootPages, ...['bench', 'docs', 'lib', 'spec'].flatMap((folder) => findFiles(folder, '.md'))]],
   ] as const) {
     it(`holds for ${subject}`, () => {
       expect(files).not.to.be.empty;
