@@ -178,7 +178,7 @@ export class CallBudget {
     return Math.min(Math.max(wantedMs, this.#delaysLeft === 0 ? this.#windowStartMs + this.#windowMs : 0), latestMs);
   }
 
-  /** Counts up to this many retries as made, and returns how many. One delay is kept for the end of the window. */
+  /** Counts up to this many retries as made, and returns how many. One delay remains for the end of the window. */
   skipRetries(wanted: number): number {
     const count = Math.max(0, Math.min(wanted, this.#delaysLeft - 1));
     this.#delaysLeft -= count;
@@ -198,7 +198,7 @@ export class CallBudget {
     return this.#retriesLeft >= 0 || this.isPastDeadline;
   }
 
-  /** Counts a retry that is made without a delay. One delay is kept for the end of the window. */
+  /** Counts a retry that is made without a delay. One delay remains for the end of the window. */
   consumeImmediateRetry(): boolean {
     if (this.#delaysLeft > 1) this.#delaysLeft -= 1;
     return this.consumeRetry(performance.now());
