@@ -52,8 +52,8 @@ export async function facade(masters: readonly Endpoint[], version = THIS_VERSIO
 }
 
 /** This library, through `withLock`. */
-export async function withLock(masters: readonly Endpoint[]): Promise<Contender> {
-  const lock = await openLock(masters);
+export async function withLock(masters: readonly Endpoint[], version = THIS_VERSION): Promise<Contender> {
+  const lock = await openLock(masters, version);
   return {
     name: 'this library',
     pair: (key) => lock.mutex(key, { ttl: TTL_MS }).withLock(work),
