@@ -3,11 +3,13 @@ include('clock')
 include('tokenKind')
 
 -- `ourTokens` is the current token, followed by any previous tokens of an adopted lock. Returns one of these states:
---   own the value of the key is exactly the current token sole the caller is the only holder, but by a previous token
---   or in a list whose other entries have expired shared the caller is one of several readers unclear a recovery or a
---   repair has left the token next to other live tokens, not all of them readers. Any of them may be the one that has a
---   quorum, so this master cannot confirm the lock. gone the key does not have the lock For `shared` and `unclear`, the
---   second result is `others` (see tokenList.lua).
+--   own        the value of the key is exactly the current token
+--   sole       the caller is the only holder, but by a previous token or in a list whose other entries have expired
+--   shared     the caller is one of several readers
+--   unclear    a recovery or a repair has left the token next to other live tokens, not all of them readers. Any of
+--              them may be the one that has a quorum, so this master cannot confirm the lock.
+--   gone       the key does not have the lock
+-- For `shared` and `unclear`, the second result is `others` (see tokenList.lua).
 local function findLock(key, ourTokens)
   local others = nil
   if isReaderToken(ourTokens[1]) then
