@@ -83,9 +83,13 @@ export class SlowStart {
     // The second stall of an idle server looks like an overload, so a steady delay counts even after one. The overload
     // is not forgotten, because a busy server that stalls repeatedly needs the limit from the first timeout on.
     // Such a reply adds fewer requests than a usual one, or a server that is both slow and busy would be flooded again.
-    if (this.#isSteady(delayMs)) this.#adjust(shorterMs, Math.max(1, delayMs / (SLOW_FRACTION * this.timeoutMs)));
-    else if (isUsual) this.#adjust(shorterMs, Math.max(1, shorterMs / MS_PER_EXTRA_REQUEST));
+    const isSteady = this.#isSteady(delayMs);
+    if (isUsual) this.#adjust(shorterMs, Math.max(1, shorterMs / MS_PER_EXTRA_REQUEST));
+    else if (isSteady) this.#adjust(shorterMs, Math.max(1, delayMs / (SLOW_FRACTION * this.timeoutMs)));
     else this.#adjust(delayMs, 1);
+    // After a single hang, slow replies are usually due to its backlog. If every process of a busy fleet got used to
+    // them, the queue would grow until requests timed out again.
+    if (this.hasSeenOverload) this.#forgetFastest(delayMs);
   }
 
   /**
@@ -93,7 +97,9 @@ export class SlowStart {
    * length.
    */
   onBatchAnswered(sentIdleMs: number, size: number): void {
-    this.#adjust(this.#delaySince(sentIdleMs), size);
+    const delayMs = this.#delaySince(sentIdleMs);
+    this.#adjust(delayMs, size);
+    this.#forgetFastest(delayMs);
   }
 
   /**
@@ -120,7 +126,10 @@ export class SlowStart {
     this.#fastestMs = Math.min(this.#fastestMs, delayMs);
     const change = this.#changeFor(delayMs - this.#fastestMs);
     this.#limit = Math.min(Math.max(this.#limit + weight * change, this.#lowestLimit), this.highestLimit);
-    // If the server has become slower since its fastest reply, the limit would otherwise stay at its lowest for good.
+  }
+
+  /** If the server has become slower since its fastest reply, the limit would otherwise stay at its lowest for good. */
+  #forgetFastest(delayMs: number): void {
     if (this.#limit === this.#lowestLimit) this.#fastestMs += FORGETTING_FRACTION * (delayMs - this.#fastestMs);
   }
 

@@ -53,8 +53,22 @@ describe('SlowStart', () => {
     });
   }
 
-  it('rises again on a server that has become slower', () => {
-    expect(limitsAfter([1, 150, 150, 150, 150, 150, 150]).at(-1)).to.be.above(1);
+  it('keeps its pace when a usual delay has become steady', () => {
+    const slowStart = new SlowStart(500, 0);
+    limitsAfter([400, 400], slowStart);
+    clock.tick(1_000);
+    expect(limitsAfter([400, 400], slowStart)).to.deep.equal([22, 32]);
+  });
+
+  it('rises again on a server that has become slower after its second stall', () => {
+    const slowStart = new SlowStart(500, 0);
+    limitsAfter([1], slowStart);
+    slowStart.onTimedOut();
+    expect(limitsAfter([150, 150, 150, 150, 150, 150], slowStart).at(-1)).to.be.above(1);
+  });
+
+  it('does not get used to the backlog of a single hang', () => {
+    expect(limitsAfter([1, 150, 150, 150, 150, 150, 150]).at(-1)).to.equal(1);
   });
 
   it('measures delays on Bun, whose idle time is a constant', () => {
