@@ -77,19 +77,21 @@ export class SlowStart {
   onAnswered(sentIdleMs: number): void {
     const delayMs = this.#delaySince(sentIdleMs);
     const shorterMs = Math.min(delayMs, this.#fastestMs);
+    if (this.hasSeenOverload) {
+      // The second stall of an idle server looks like an overload, so the limit must be able to rise on slow replies.
+      // The overload is not forgotten, because a busy server that stalls repeatedly needs the limit from the first
+      // timeout on. A steady reply adds few requests, or a server that is both slow and busy would be flooded again.
+      if (this.#isSteady(delayMs)) this.#adjust(shorterMs, Math.max(1, delayMs / (SLOW_FRACTION * this.timeoutMs)));
+      else this.#adjust(delayMs, 1);
+      this.#forgetFastest(delayMs);
+      return;
+    }
     // A long delay that stays about the same may be that of a slow disk or a longer route, and not of a queue. Callers
-    // would wait for seconds if the limit only doubled once for each such delay.
-    const isUsual = !this.hasSeenOverload && Math.max(delayMs, this.#fastestMs) <= 2 * shorterMs;
-    // The second stall of an idle server looks like an overload, so a steady delay counts even after one. The overload
-    // is not forgotten, because a busy server that stalls repeatedly needs the limit from the first timeout on.
-    // Such a reply adds fewer requests than a usual one, or a server that is both slow and busy would be flooded again.
-    const isSteady = this.#isSteady(delayMs);
+    // would wait for seconds if the limit only doubled once for each such delay. A delay that has grown is taken for
+    // the backlog of the hang. If every process of a busy fleet got used to it, requests would time out again.
+    const isUsual = Math.max(delayMs, this.#fastestMs) <= 2 * shorterMs;
     if (isUsual) this.#adjust(shorterMs, Math.max(1, shorterMs / MS_PER_EXTRA_REQUEST));
-    else if (isSteady) this.#adjust(shorterMs, Math.max(1, delayMs / (SLOW_FRACTION * this.timeoutMs)));
     else this.#adjust(delayMs, 1);
-    // After a single hang, slow replies are usually due to its backlog. If every process of a busy fleet got used to
-    // them, the queue would grow until requests timed out again.
-    if (this.hasSeenOverload) this.#forgetFastest(delayMs);
   }
 
   /**

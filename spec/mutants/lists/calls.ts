@@ -117,7 +117,7 @@ export const CALL_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a steady delay does not raise the limit',
     file: 'lib/runtime/SlowStart.ts',
-    text: 'if (isSteady)',
+    text: 'if (this.#isSteady(delayMs))',
     replacement: 'if (false)',
     spec: 'spec/overload/unit/SlowStart.spec.ts',
     title: 'if long delays',
@@ -126,12 +126,12 @@ export const CALL_MUTANTS: readonly Mutant[] = [
     bug: 'a steady delay slows the rise on a usual one',
     file: 'lib/runtime/SlowStart.ts',
     text: 'if (isUsual)',
-    replacement: 'if (isUsual && !isSteady)',
+    replacement: 'if (isUsual && !this.#isSteady(delayMs))',
     spec: 'spec/overload/unit/SlowStart.spec.ts',
     title: 'keeps its pace',
   },
   {
-    bug: 'the fastest reply is forgotten after a single hang',
+    bug: 'the throttle gets used to the backlog of a single hang',
     file: 'lib/runtime/SlowStart.ts',
     text: 'if (this.hasSeenOverload)',
     replacement: 'if (true)',

@@ -68,7 +68,10 @@ describe('SlowStart', () => {
   });
 
   it('does not get used to the backlog of a single hang', () => {
-    expect(limitsAfter([1, 150, 150, 150, 150, 150, 150]).at(-1)).to.equal(1);
+    const slowStart = new SlowStart(500, 0);
+    limitsAfter([1, 150, 150, 150], slowStart);
+    clock.tick(1_000);
+    expect(limitsAfter([150, 150, 150], slowStart)).to.deep.equal([1, 1, 1]);
   });
 
   it('measures delays on Bun, whose idle time is a constant', () => {
