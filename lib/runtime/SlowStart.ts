@@ -80,10 +80,10 @@ export class SlowStart {
     if (this.hasSeenOverload) {
       // The second stall of an idle server looks like an overload, so the limit must be able to rise on slow replies.
       // The overload is not forgotten, because a busy server that stalls repeatedly needs the limit from the first
-      // timeout on. A steady reply adds few requests, or a server that is both slow and busy would be flooded again.
-      if (this.#isSteady(delayMs)) this.#adjust(shorterMs, Math.max(1, delayMs / (SLOW_FRACTION * this.timeoutMs)));
-      else this.#adjust(delayMs, 1);
-      this.#forgetFastest(delayMs);
+      // timeout on.
+      this.#adjust(this.#isSteady(delayMs) ? shorterMs : delayMs, 1);
+      // If the delay is that of a queue, a second request from every process doubles it, which must not cause timeouts.
+      if (2 * delayMs < this.timeoutMs) this.#forgetFastest(delayMs);
       return;
     }
     // A long delay that stays about the same may be that of a slow disk or a longer route, and not of a queue. Callers

@@ -117,8 +117,8 @@ export const CALL_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a steady delay does not raise the limit',
     file: 'lib/runtime/SlowStart.ts',
-    text: 'if (this.#isSteady(delayMs))',
-    replacement: 'if (false)',
+    text: 'this.#isSteady(delayMs) ?',
+    replacement: 'false ?',
     spec: 'spec/overload/unit/SlowStart.spec.ts',
     title: 'if long delays',
   },
@@ -145,6 +145,14 @@ export const CALL_MUTANTS: readonly Mutant[] = [
     replacement: 'if (false)',
     spec: 'spec/overload/unit/SlowStart.spec.ts',
     title: 'after its second stall',
+  },
+  {
+    bug: 'the throttle gets used to a delay that is close to the timeout',
+    file: 'lib/runtime/SlowStart.ts',
+    text: '2 * delayMs <',
+    replacement: 'delayMs <',
+    spec: 'spec/overload/unit/SlowStart.spec.ts',
+    title: 'if it doubled',
   },
   {
     bug: 'two replies count as steady',

@@ -42,14 +42,14 @@ describe('SlowStart', () => {
     ['keep shrinking', [340, 320, 300], 500, false],
     ['have a timeout between them', [300, 300, 'timeout', 300], 500, false],
   ] as const) {
-    it(`${isRising ? 'rises fast' : 'stays at one'} after an overload if long delays ${name}`, () => {
+    it(`${isRising ? 'rises' : 'stays at one'} after an overload if long delays ${name}`, () => {
       const slowStart = new SlowStart(500, 0);
       for (const event of [1, 'timeout', ...events] as const) {
         clock.tick(intervalMs);
         if (event === 'timeout') slowStart.onTimedOut();
         else limitsAfter([event], slowStart);
       }
-      expect(slowStart.limit).to.equal(isRising ? 3 : 1);
+      expect(slowStart.limit).to.equal(isRising ? 2 : 1);
     });
   }
 
@@ -65,6 +65,13 @@ describe('SlowStart', () => {
     limitsAfter([1], slowStart);
     slowStart.onTimedOut();
     expect(limitsAfter([150, 150, 150, 150, 150, 150], slowStart).at(-1)).to.be.above(1);
+  });
+
+  it('does not get used to a delay that would time out if it doubled', () => {
+    const slowStart = new SlowStart(500, 0);
+    limitsAfter([1], slowStart);
+    slowStart.onTimedOut();
+    expect(Math.max(...limitsAfter(Array<number>(40).fill(260), slowStart))).to.equal(1);
   });
 
   it('does not get used to the backlog of a single hang', () => {
