@@ -253,7 +253,7 @@ export class StepRunner {
         if (step.ms !== undefined) environment.schedule(environment.nowMs + step.ms, () => server.rejectWrites(null));
         return server.rejectWrites(step.writeError);
       case 'slow':
-        return server.slowness.begin(step.delayMs, step.ms);
+        return server.slowness.begin(step.delayMs, step.ms, step.part);
       case 'set-master-clock':
         // A jump forward expires existing locks early. A jump back keeps locks for too long.
         conditions.mayHaveTwoHolders ||= step.ms < 0 || server.keyspace.hasExpiries;

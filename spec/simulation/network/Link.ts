@@ -35,11 +35,12 @@ export class Link {
   }
 
   /** When data that is sent now will arrive, unless the link is cut again. */
-  arrivalMs(direction: Direction): number {
+  arrivalMs(direction: Direction, opensConnection: boolean): number {
     const remainingMs = Math.max(0, this.#cutUntilMs[direction] - this.environment.nowMs);
     // TCP backs off between retransmissions, so a new connection may overtake an old one after a cut.
     const sentMs = this.environment.nowMs + remainingMs + this.environment.random.between(0, remainingMs);
-    const slowMs = direction === 'request' ? this.server.slowness.delayMs : 0;
+    const { delayMs, part } = this.server.slowness;
+    const slowMs = direction === 'request' && (part === 'route' || !opensConnection) ? delayMs : 0;
     return sentMs + slowMs + this.latencyMs * this.environment.random.between(1 - this.jitter, 1 + this.jitter);
   }
 }

@@ -1,3 +1,4 @@
+import type { SlowPart } from '../server/Slowness';
 import type { Application } from './Application';
 import type { OperatorStep } from './procedures';
 import type { HeldLockCall } from './heldLocks';
@@ -178,7 +179,13 @@ export type MasterFault =
   /** Rejects writes for this time or, without one, until the next `end-faults` step for this master. */
   | { readonly kind: 'reject-writes'; readonly master: number; readonly writeError: WriteError; readonly ms?: number }
   /** Delays each request, but still replies to all of them. */
-  | { readonly kind: 'slow'; readonly master: number; readonly delayMs: number; readonly ms: number }
+  | {
+      readonly kind: 'slow';
+      readonly master: number;
+      readonly delayMs: number;
+      readonly ms: number;
+      readonly part?: SlowPart;
+    }
   | { readonly kind: 'set-master-clock'; readonly master: number; readonly ms: number };
 
 /** A change that an operator makes to the masters. */

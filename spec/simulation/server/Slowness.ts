@@ -1,13 +1,18 @@
 import type { Environment } from '../environment/Environment';
 
-/** A period in which a server handles each request late, as with a slow disk, but keeps replying. */
+/** A slow route delays new connections too. With a slow disk, the kernel still accepts them at once. */
+export type SlowPart = 'route' | 'disk';
+
+/** A period in which a server handles each request late, but keeps replying. */
 export class Slowness {
+  part: SlowPart = 'route';
   #delayMs = 0;
   #untilMs = 0;
 
   constructor(private readonly environment: Environment) {}
 
-  begin(delayMs: number, forMs: number): void {
+  begin(delayMs: number, forMs: number, part: SlowPart = 'route'): void {
+    this.part = part;
     this.#delayMs = delayMs;
     this.#untilMs = this.environment.nowMs + forMs;
   }
