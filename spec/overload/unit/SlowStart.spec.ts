@@ -23,11 +23,11 @@ describe('SlowStart', () => {
     expect(limitsAfter([1, 100, 100])).to.deep.equal([2, 2, 3]);
   });
 
-  it('rises faster if a long delay stays about the same', () => {
-    expect(limitsAfter([200, 350, 240])).to.deep.equal([2, 7, 12]);
+  it('keeps rising if a long delay stays about the same', () => {
+    expect(limitsAfter([200, 350, 240])).to.deep.equal([2, 3, 4]);
   });
 
-  it('does not rise faster once the timeouts have returned', () => {
+  it('falls with such a delay once the timeouts have returned', () => {
     const slowStart = new SlowStart(500, 0);
     limitsAfter([200], slowStart);
     slowStart.onTimedOut();
@@ -52,13 +52,6 @@ describe('SlowStart', () => {
       expect(slowStart.limit).to.equal(isRising ? 2 : 1);
     });
   }
-
-  it('keeps its pace when a usual delay has become steady', () => {
-    const slowStart = new SlowStart(500, 0);
-    limitsAfter([400, 400], slowStart);
-    clock.tick(1_000);
-    expect(limitsAfter([400, 400], slowStart)).to.deep.equal([22, 32]);
-  });
 
   it('rises again on a server that has become slower after its second stall', () => {
     const slowStart = new SlowStart(500, 0);
