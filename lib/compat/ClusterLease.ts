@@ -116,7 +116,7 @@ export class ClusterLease implements Renewable {
 
   /**
    * Extends both parts for the `Renewer`, which runs only so many renewals at once. A hung node can hold up a write for
-   * many seconds, and its leases would then starve all others. So this call fails after `node_timeout` while the
+   * many seconds, and its leases would then starve all others. So this call fails after one reply timeout while the
    * extension goes on, and further calls fail immediately until that has ended.
    */
   async renew(chooseTtl: () => number): Promise<void> {
@@ -125,7 +125,8 @@ export class ClusterLease implements Renewable {
     if (ttlMs === 0) return;
     this.#isRenewing = true;
     const extension = this.extend(ttlMs).finally(() => (this.#isRenewing = false));
-    await withTimeout(extension, this.session.options.nodeTimeoutMs, null, () => new PlainKeyError('it is slow'));
+    const { longestTimeoutMs } = this.session.masterSet.slowMasters;
+    await withTimeout(extension, longestTimeoutMs, null, () => new PlainKeyError('it is slow'));
   }
 
   remainingMaxHoldMs(): number {

@@ -23,7 +23,7 @@ describe('The fallback of a script', () => {
   beforeEach(async () => {
     const onConnected = fake();
     connection = new Connection(endpointAt(proxies[0]?.port ?? 0), 300, {
-      ...passiveOwner(),
+      ...passiveOwner(300),
       // The connection of a master that is being prepared is kept when a command is overdue.
       isBeingPrepared: true,
       onConnected,

@@ -28,7 +28,7 @@ describe('A connection that is closed or not yet open', () => {
   beforeEach(() => {
     events = [];
     connection = new Connection(endpointAt(proxy().port), TIMEOUT_MS, {
-      ...passiveOwner(),
+      ...passiveOwner(TIMEOUT_MS),
       onConnected: () => void events.push('connected'),
       onDisconnected: ({ kind }) => void events.push(kind),
     });

@@ -17,7 +17,7 @@ describe('A connection that gets new settings from discovery', () => {
     connection = new Connection(
       endpoint,
       LONG,
-      passiveOwner(() => void (connectionCount += 1)),
+      passiveOwner(LONG, () => void (connectionCount += 1)),
     );
     connection.open();
     await until(() => connectionCount === 1, 'the connection is open');

@@ -1,15 +1,17 @@
 import type { ConnectionOwner } from '../../lib/master/ServerConnection';
 
 /** The owner of a connection that ignores every event but the opening, and cannot renew a proof. */
-export function passiveOwner(onConnected = (): void => {}): ConnectionOwner {
+export function passiveOwner(replyTimeoutMs: number, onConnected = (): void => {}): ConnectionOwner {
   return {
     hasSingleMaster: false,
     connectTimeoutMs: Infinity,
+    replyTimeoutMs,
     isBeingRechecked: false,
     isBeingPrepared: false,
     onConnected,
     onTopologyRejected: () => {},
     onDisconnected: () => {},
+    onReply: () => {},
     onOverdue: () => {},
     onScriptMissing: () => false,
     onMessage: () => {},

@@ -19,7 +19,7 @@ describe('A script that the server has rejected is not sent again', () => {
   beforeEach(async () => {
     await masters[0]?.command('SCRIPT', 'FLUSH');
     await new Promise<void>((resolve) => {
-      connection = new Connection(endpointAt(masters[0]?.port ?? 0), LONG, passiveOwner(resolve));
+      connection = new Connection(endpointAt(masters[0]?.port ?? 0), LONG, passiveOwner(LONG, resolve));
       connection.open();
     });
   });

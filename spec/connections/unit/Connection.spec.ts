@@ -20,7 +20,7 @@ describe('Connection', () => {
     };
     const failure = await new Promise<MasterError>((resolve) => {
       const connection = new Connection(endpoint, 100, {
-        ...passiveOwner(),
+        ...passiveOwner(100),
         onDisconnected: (error) => void connection.close().then(() => resolve(error)),
       });
       connection.open();

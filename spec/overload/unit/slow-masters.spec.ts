@@ -1,0 +1,160 @@
+import { expect } from 'chai';
+import { campaign, type RedisLock } from '../../../lib';
+import { GUARD_MS, hasKey, useVirtualMasters } from '../../support/virtualMasters';
+
+/** A few round trips to a prompt master. */
+const SLACK_MS = 50;
+
+describe('A process whose masters keep answering later than node_timeout', () => {
+  const masters = useVirtualMasters();
+  let lock: RedisLock;
+  let warnings: string[];
+
+  function setDelay(delayMs: number): void {
+    for (const { slowness } of masters.all) slowness.begin(delayMs, Infinity, 'disk');
+  }
+
+  async function open(options: object = {}, masterCount = 1): Promise<void> {
+    warnings = [];
+    const logger = { warn: (message: string) => warnings.push(message) };
+    lock = await masters.open({ ttl: GUARD_MS, logger, ...options }, masterCount);
+  }
+
+  /** One attempt times out, and the handshake after it shows the process that its masters are slow. */
+  async function openAndSlowDown(delayMs: number, options: object = {}, masterCount = 1): Promise<void> {
+    await open(options, masterCount);
+    setDelay(delayMs);
+    await outcomeOf(attempt());
+    await masters.advance(2 * GUARD_MS);
+  }
+
+  async function outcomeOf(call: Promise<unknown>): Promise<{ readonly code: string; readonly tookMs: number }> {
+    const startedMs = performance.now();
+    const code = await masters.run(call, 2 * GUARD_MS).then(
+      (result) => (result === null ? 'taken' : 'done'),
+      (error: { readonly code?: string }) => error.code ?? 'aborted',
+    );
+    return { code, tookMs: performance.now() - startedMs };
+  }
+
+  async function expectOutcome(call: Promise<unknown>, expectedCode: string, expectedMs: number): Promise<void> {
+    const { code, tookMs } = await outcomeOf(call);
+    expect(code).to.equal(expectedCode);
+    expect(tookMs).to.be.closeTo(expectedMs, SLACK_MS);
+  }
+
+  const attempt = (ttl = GUARD_MS): Promise<unknown> => lock.mutex('key', { ttl }).tryAcquire();
+  const slowWarnings = (): readonly string[] => warnings.filter((message) => message.includes(' is slow'));
+
+  for (const masterCount of [1, 3]) {
+    it(`acquires and releases a lock in one round each, and warns once, with ${masterCount} of them`, async () => {
+      await openAndSlowDown(900, {}, masterCount);
+
+      await expectOutcome(lock.acquireLock(null, 'key', GUARD_MS), 'done', 900);
+      await expectOutcome(lock.releaseLock(null, 'key'), 'done', 900);
+      expect(slowWarnings()).to.have.length(1);
+    });
+  }
+
+  for (const [options, limitMs] of [
+    [{ node_timeout: 500 }, 500],
+    [{ outage_timeout: 0 }, 500],
+    [{ outage_timeout: 700 }, 700],
+  ] as const) {
+    it(`waits for only ${limitMs} ms with ${JSON.stringify(options)}`, async () => {
+      await openAndSlowDown(900, options);
+
+      await expectOutcome(attempt(), 'NO_QUORUM', limitMs);
+      expect(slowWarnings()).to.have.length(limitMs > 500 ? 1 : 0);
+    });
+  }
+
+  it('notices a hang within the round limit', async () => {
+    await openAndSlowDown(600);
+    masters.at(0).hang(GUARD_MS);
+    const { code, tookMs } = await outcomeOf(attempt());
+
+    expect(code).to.equal('NO_QUORUM');
+    expect(tookMs).to.be.within(1_000, 2_000 + SLACK_MS);
+  });
+
+  for (const event of ['the replies are prompt again', 'its connection has been replaced'] as const) {
+    it(`notices a hang as soon as usual once ${event}`, async () => {
+      await openAndSlowDown(600);
+      setDelay(0);
+      if (event === 'the replies are prompt again') {
+        await masters.advance(4_000);
+      } else {
+        masters.at(0).crash();
+        masters.at(0).start('kept');
+        await masters.advance(500);
+      }
+      await masters.run(lock.mutex('other').acquire());
+      masters.at(0).hang(GUARD_MS);
+
+      await expectOutcome(attempt(), 'NO_QUORUM', 500);
+    });
+  }
+
+  it('stops waiting for an attempt in flight when it closes', async () => {
+    await openAndSlowDown(1_500);
+    const call = attempt();
+    await masters.advance(10);
+    void lock.close();
+
+    await expectOutcome(call, 'CLOSED', 490);
+  });
+
+  it('spends one timeout on its releases when it closes, and one on their repetition', async () => {
+    await openAndSlowDown(600);
+    await masters.run(attempt());
+
+    await expectOutcome(lock.close(), 'done', 1_000);
+    expect(hasKey(masters.at(0), 'key')).to.equal(false);
+  });
+
+  it('refuses a lock whose grant would take more than a third of its validity', async () => {
+    await openAndSlowDown(900);
+
+    expect((await outcomeOf(attempt(2_500))).code).to.equal('NO_QUORUM');
+    await masters.advance(GUARD_MS);
+    await expectOutcome(attempt(3_000), 'done', 900);
+  });
+
+  it('does not repeat such a round for a call that has been aborted', async () => {
+    await openAndSlowDown(900);
+    const controller = new AbortController();
+    const call = lock.mutex('key', { ttl: 1_800, signal: controller.signal }).acquire();
+    await masters.advance(10);
+    controller.abort(new Error('aborted'));
+
+    await expectOutcome(call, 'aborted', 590);
+  });
+
+  it('reports a lock as held behind a local holder, but not behind an attempt that is still unanswered', async () => {
+    await openAndSlowDown(900);
+    const first = lock.mutex('key').acquire();
+    const behind = (): Promise<unknown> => lock.mutex('key', { timeout: 200 }).acquire();
+
+    await expectOutcome(behind(), 'NO_QUORUM', 200);
+    await masters.run(first);
+    await expectOutcome(behind(), 'LOCK_TIMEOUT', 200);
+  });
+
+  it('keeps leading although two replies take longer than a third of the TTL, and keeps a third for stopping', async () => {
+    await openAndSlowDown(1_500);
+    const stop = new AbortController();
+    const signals: { readonly aborted: boolean }[] = [];
+    const leading = campaign(lock.mutex('leader', { ttl: 6_000 }), ({ signal }) => signals.push(signal), stop.signal);
+    await masters.advance(3 * GUARD_MS);
+    expect(signals.map(({ aborted }) => aborted)).to.deep.equal([false]);
+
+    masters.at(0).hang(GUARD_MS);
+    let remainingMs = 0;
+    (signals[0] as AbortSignal).onabort = () => (remainingMs = lock.getStatus().leases[0]?.remaining ?? 0);
+    await masters.advance(6_000);
+    stop.abort();
+    await masters.run(leading, GUARD_MS);
+    expect(remainingMs).to.be.closeTo(2_000, SLACK_MS);
+  });
+});
