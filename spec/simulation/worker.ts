@@ -7,7 +7,7 @@ import { MIX_NAMES, randomSchedule, type Mix } from './schedule/randomSchedules'
 import { REGRESSIONS } from './schedule/regressions';
 import type { Schedule } from './schedule/Schedule';
 import { SHARED_MASTERS } from './schedule/sharedMasters';
-import { topicsOf } from './schedule/topics';
+import { Simulation } from './Simulation';
 
 /**
  * The entry point of the process that runs simulations. It runs one task, and prints the results as JSON lines.
@@ -57,9 +57,10 @@ function search(from: number, count: number, mix: Mix): void {
   Error.stackTraceLimit = 0;
   const topics: Record<string, number> = {};
   for (let seed = from; seed < from + count; seed += 1) {
-    const schedule = randomSchedule(seed, mix);
-    for (const topic of topicsOf(schedule)) topics[topic] = (topics[topic] ?? 0) + 1;
-    if (findViolation(schedule) !== null) {
+    const simulation = new Simulation(randomSchedule(seed, mix));
+    const violations = simulation.run();
+    for (const topic of simulation.topics) topics[topic] = (topics[topic] ?? 0) + 1;
+    if (violations.length > 0) {
       const violation = shrinkViolation(seed, mix) ?? `seed ${seed}: no violation in a second run`;
       send({ kind: 'violation', seed, violation });
     }

@@ -14,12 +14,21 @@ export async function runTask(...task: readonly string[]): Promise<readonly Work
   return messages;
 }
 
-/** Defines a test that runs the first `seeds` random schedules of a mix. `npm run soak` runs many more. */
-export function itSurvivesMix(mix: Mix, seeds: number): void {
+/**
+ * Defines a test that runs the first `seeds` random schedules of a mix. `npm run soak` runs many more.
+ *
+ * @param topic what a third of the schedules must reach, or the mix would pass without testing it
+ */
+export function itSurvivesMix(mix: Mix, seeds: number, topic?: string): void {
   it(`keeps its guarantees in ${seeds} schedules with random faults: ${mix}`, async () => {
     const messages = await runTask('search', '1', String(seeds), mix);
     const violations = messages.flatMap((message) => (message.kind === 'violation' ? [message.violation] : []));
     expect(violations.join('\n')).to.equal('');
     expect(messages.at(-1)).to.include({ kind: 'progress', seeds });
+    if (topic !== undefined)
+      expect(messages.at(-1))
+        .to.have.property('topics')
+        .with.property(topic)
+        .above(seeds / 3);
   });
 }

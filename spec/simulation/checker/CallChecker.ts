@@ -1,6 +1,6 @@
 import { RESERVED_PREFIX } from '../../../lib/storage/constants';
 import { permitKey } from '../../../lib/protocol/lockKinds';
-import type { Client, PendingCall } from '../Client';
+import { type Client, NODE_TIMEOUT_MS, type PendingCall } from '../Client';
 import type { Environment } from '../environment/Environment';
 import { CallbackError } from '../RecipeCalls';
 import { tokensAt } from '../server/MasterSet';
@@ -38,11 +38,11 @@ export class CallChecker {
   }
 
   #checkDuration(call: PendingCall): void {
-    const { client, name, startedMs, stalledMs, maxMs } = call;
+    const { client, name, startedMs, stalledMs, maxMs, replyTimeouts } = call;
     const { process } = client;
     if (!process.isAlive || process.isStalled) return;
     const durationMs = this.environment.nowMs - startedMs - (process.stalledMs - stalledMs);
-    if (durationMs <= maxMs) return;
+    if (durationMs <= maxMs + replyTimeouts * (client.replyTimeoutMs - NODE_TIMEOUT_MS)) return;
     client.calls.delete(call);
     this.violations.add('late call', `${client.name}: ${name} has not settled after ${Math.round(durationMs)} ms`);
   }

@@ -1,5 +1,5 @@
 import type { ReleaseOutcome } from '../../../lib';
-import type { Client, ClientObserver, ExtensionObserver, HeldLease } from '../Client';
+import { type Client, type ClientObserver, type ExtensionObserver, type HeldLease, NODE_TIMEOUT_MS } from '../Client';
 import type { Environment } from '../environment/Environment';
 import type { Network } from '../network/Network';
 import type { Regions } from '../schedule/Schedule';
@@ -32,6 +32,8 @@ export class Checker implements ClientObserver {
   readonly periods: PeriodChecker;
   readonly skips: SkipChecker;
   readonly progress: ProgressChecker;
+  /** Whether a lock was granted by a quorum that needed longer than `node_timeout` for every reply. */
+  hasSeenSlowGrant = false;
   readonly #leases: LeaseChecker;
   readonly #calls: CallChecker;
   readonly #failovers = new FailoverExemption();
@@ -83,6 +85,9 @@ export class Checker implements ClientObserver {
   }
 
   onGranted(held: HeldLease): void {
+    const { voters, quorum } = held.client.masters;
+    const prompt = voters.filter(({ server }) => server.slowness.delayMs <= NODE_TIMEOUT_MS);
+    this.hasSeenSlowGrant ||= prompt.length < quorum && held.client.replyTimeoutMs > NODE_TIMEOUT_MS;
     this.#queues?.onGranted(held);
     this.#leases.onGranted(held);
   }

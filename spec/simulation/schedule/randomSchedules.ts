@@ -11,6 +11,7 @@ import { differingRights, rightsAndProcedures } from './rights';
 import { rollingCuts } from './rollingCuts';
 import type { Schedule } from './Schedule';
 import { shortProcesses } from './shortProcesses';
+import { slowQuorum } from './slowQuorum';
 import { stalls } from './stalls';
 import {
   CLIENTS,
@@ -107,6 +108,7 @@ const MIXES = {
   regions,
   ...SHARED,
   stalls,
+  'slow quorum': slowQuorum,
   'moved names': movedNames,
   'busy cluster': busyCluster,
   'differing rights': differingRights,

@@ -1,7 +1,9 @@
 import type { Schedule, Step } from './Schedule';
 
+export const SLOW_GRANTS = 'get a lock from masters that are slower than node_timeout';
+
 /** What a schedule is about, in words that complete "N schedules ...". The soak counts the schedules of each topic. */
-export function topicsOf({ steps }: Schedule): readonly string[] {
+export function topicsOf({ steps }: Schedule, hasSeenSlowGrant: boolean): readonly string[] {
   const has = (kind: Step['kind']): boolean => steps.some((step) => step.kind === kind);
   const movesToSpare = steps.some((step) => step.kind === 'move-name' && step.server === 'used');
   const topics = {
@@ -10,6 +12,7 @@ export function topicsOf({ steps }: Schedule): readonly string[] {
     'leave the masters idle between short processes': has('idle') || has('stop-masters'),
     'follow the procedures of the manual': has('rollout') || has('rolling-restart'),
     'hold locks while the masters change': steps.some((step) => step.kind === 'rollout' && step.heldLock !== undefined),
+    [SLOW_GRANTS]: hasSeenSlowGrant,
   };
   return Object.entries(topics).flatMap(([topic, applies]) => (applies ? [topic] : []));
 }
