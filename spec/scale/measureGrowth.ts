@@ -4,39 +4,19 @@
  * The results do not depend on the speed of the machine. The master is `memory://`, the clock is a fake one that moves only when
  * the program is idle, and `Math.random` is seeded.
  */
-import { readFileSync } from 'node:fs';
-import { Session } from 'node:inspector/promises';
 import { useFakeTimers } from 'sinon';
 import { RedisLock, Redlock } from '../../lib';
 import { nextTick, TIMERS } from '../support/fakeTimers';
 import { type Application, OPERATIONS, OPTIONS } from './operations';
+import { inspector, startCountingWork, takeWork, type Work } from './workCounter';
 
 export interface Cost {
-  /** How many functions and blocks of the library ran, by source file. Loops inside built-in functions do not show. */
-  readonly work: Readonly<Record<string, number>>;
+  readonly work: Work;
   /** How many more objects and entries of collections are reachable afterwards. */
   readonly retained: number;
 }
 
-/** The in-memory master, and the parser that it runs on every reader's token. It stands in for Redis, whose work is not ours. */
-const MASTER_SOURCES = /^lib\/(memory\/|protocol\/lockKinds)/;
-
-const inspector = new Session();
 const clock = useFakeTimers({ now: Date.now(), toFake: [...TIMERS, 'Date', 'performance'] });
-
-/** The source files in this bundle, the last one first. esbuild starts each with a comment. */
-const sources = [...readFileSync(__filename, 'utf8').matchAll(/^\/\/ (\S+\.[cm]?[jt]s)$/gm)].reverse();
-
-async function takeWork(): Promise<Cost['work']> {
-  const { result } = await inspector.post('Profiler.takePreciseCoverage');
-  const work: Record<string, number> = {};
-  for (const { ranges } of result.find(({ url }) => url.endsWith(__filename))?.functions ?? []) {
-    const file = sources.find(({ index }) => index <= (ranges[0]?.startOffset ?? 0))?.[1] ?? '';
-    if (!file.startsWith('lib/') || MASTER_SOURCES.test(file)) continue;
-    for (const { count } of ranges) work[file] = (work[file] ?? 0) + count;
-  }
-  return work;
-}
 
 /** Collects the garbage, and counts what is left. */
 async function countObjects(): Promise<number> {
@@ -101,9 +81,7 @@ async function settle({ lock, redlock }: Application): Promise<void> {
 async function main(name: string, counts: readonly number[]): Promise<void> {
   let seed = 1;
   Math.random = () => (seed = (seed * 48_271) % 2_147_483_647) / 2_147_483_647;
-  inspector.connect();
-  await inspector.post('Profiler.enable');
-  await inspector.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
+  await startCountingWork();
   const application = await finish(startApplication());
   const costs: Cost[] = [];
   let objectsBefore = 0;
