@@ -46,6 +46,7 @@ describe('The periodic check of a voting master', () => {
     admission = new Admission(MEMBERSHIP, masters, 0.01, false, 0, {
       isOnlyLooking: false,
       warnOnce: () => {},
+      warnAboutSettings: () => {},
       onRestoringStopped: () => {},
       detectStall,
     });
