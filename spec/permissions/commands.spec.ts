@@ -54,6 +54,20 @@ describe('A server without one of the Redis commands', () => {
     });
   }
 
+  for (const [deployment, count, options, canPause] of [
+    ['several masters', 2, {}, true],
+    ['one master', 1, {}, false],
+    ['masters without a restart guard', 2, { restart_guard: 0 }, false],
+  ] as const) {
+    it(`causes ${canPause ? 'a' : 'no'} warning that a lack of INFO can stop locking on ${deployment}`, async () => {
+      const masters = await Promise.all(Array.from({ length: count }, () => without('INFO')));
+      await create(addressesOf(masters), options).open('123');
+      const warning = warnings.find((text) => text.includes('does not allow INFO')) ?? expect.fail('no warning');
+
+      expect(/stop all locking.*\+info/.test(warning)).to.equal(canPause);
+    });
+  }
+
   for (const command of ['EVAL', 'TIME', 'HMGET', 'PTTL', 'SET']) {
     it(`is refused without ${command}, and the error names the command`, async () => {
       const lock = create(addressesOf([await without(command)]));
