@@ -73,7 +73,8 @@ export function generateModule(files: LuaFiles): string {
   );
 }
 
-function buildScript(path: string, files: LuaFiles): string {
+/** Returns the source of one script, without the preamble. */
+export function buildScript(path: string, files: LuaFiles): string {
   const expanded = expand(path, files, new Set());
   // The types of luaparse lack the list of globals that the `scope` option adds.
   const { globals } = parseLua(path, expanded) as unknown as { globals: readonly { name: string }[] };
@@ -133,7 +134,7 @@ function removeUnusedFunctions(path: string, source: string): string {
   return applyEdits(source, edits);
 }
 
-function parseLua(path: string, source: string): Chunk {
+export function parseLua(path: string, source: string): Chunk {
   try {
     return parse(source, { ranges: true, scope: true, luaVersion: '5.1' });
   } catch (cause) {
@@ -142,7 +143,7 @@ function parseLua(path: string, source: string): Chunk {
 }
 
 /** The path of the file that an `include('name')` statement refers to, or null for any other node. */
-function includedPathOf(node: Node): string | null {
+export function includedPathOf(node: Node): string | null {
   if (node.type !== 'CallStatement' || node.expression.type !== 'CallExpression') return null;
   const { base, arguments: args } = node.expression;
   const isInclude = base.type === 'Identifier' && base.name === 'include';
@@ -165,14 +166,14 @@ function literalOf(name: string): string {
   throw new Error(`The constant ${name} is neither a number nor a string that needs no escaping`);
 }
 
-function childrenOf(node: Node): Node[] {
+export function childrenOf(node: Node): Node[] {
   const isNode = (value: unknown): value is Node => typeof value === 'object' && value !== null && 'type' in value;
   const fields = Object.entries(node).filter(([field]) => field !== 'globals' && field !== 'comments');
   return fields.flatMap(([, value]: [string, unknown]) => value).filter(isNode);
 }
 
 /** The types of luaparse lack the range that the `ranges` option adds to each node. */
-function rangeOf(node: unknown): Edit['range'] {
+export function rangeOf(node: unknown): Edit['range'] {
   return (node as Pick<Edit, 'range'>).range;
 }
 

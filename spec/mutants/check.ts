@@ -1,8 +1,14 @@
 /**
  * `npm run check:mutants`: plants each bug of `mutants.ts` in a copy of the project, and fails unless its test catches it.
- * With `-- TEXT...`, it plants only the bugs whose description, file or spec contains one of the texts.
+ * Before that, it runs the generated mutants of the Lua scripts against the scripts' tables.
+ *
+ * With `-- TEXT...`, it plants only the bugs whose description, file or spec contains one of the texts. The text
+ * `generated` selects all generated mutants.
  */
-import { findMismatch, type Mutant } from './Mutant';
+import { readLuaFiles } from '../../scripts/luaBuilder';
+import { checkLuaMutants } from './lua/checkLuaMutants';
+import { generateMutants, type LuaMutant } from './lua/generateMutants';
+import { findMismatch, type Mutant, ROOT } from './Mutant';
 import { MUTANTS } from './mutants';
 import { judge, type Verdict } from './verdict';
 import { type Report, Workspace } from './Workspace';
@@ -30,10 +36,15 @@ async function tryMutant(workspace: Workspace, mutant: Mutant, clean: Report): P
   return judge(mutant, clean, await workspace.runWith(mutant));
 }
 
+function matches(mutant: Mutant | LuaMutant, filter: string): boolean {
+  if ('spec' in mutant) return [mutant.bug, mutant.file, mutant.spec].some((text) => text.includes(filter));
+  return filter === 'generated' || `lib/storage/lua/${mutant.path}`.includes(filter);
+}
+
 async function main(filters: readonly string[]): Promise<void> {
-  const matches = ({ bug, file, spec }: Mutant, filter: string): boolean =>
-    [bug, file, spec].some((text) => text.includes(filter));
-  const unknown = filters.find((filter) => !MUTANTS.some((mutant) => matches(mutant, filter)));
+  const files = readLuaFiles(ROOT);
+  const generated = generateMutants(files);
+  const unknown = filters.find((filter) => ![...MUTANTS, ...generated].some((mutant) => matches(mutant, filter)));
   if (unknown !== undefined) {
     console.error(`No bug has "${unknown}" in its description, file or spec.`);
     console.error('Usage: npm run check:mutants [-- TEXT...]');
@@ -41,7 +52,13 @@ async function main(filters: readonly string[]): Promise<void> {
     return;
   }
 
-  const mutants = MUTANTS.filter((mutant) => filters.length === 0 || filters.some((text) => matches(mutant, text)));
+  const isSelected = (mutant: Mutant | LuaMutant): boolean =>
+    filters.length === 0 || filters.some((text) => matches(mutant, text));
+  const luaMutants = generated.filter(isSelected);
+  if (luaMutants.length > 0 && !(await checkLuaMutants(files, luaMutants))) process.exitCode = 1;
+
+  const mutants = MUTANTS.filter(isSelected);
+  if (mutants.length === 0) return;
   const caughtCount = await check(mutants);
   console.log(`\nThe specs caught ${caughtCount} of ${mutants.length} bugs.`);
   if (caughtCount < mutants.length) process.exitCode = 1;
