@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import type { Lease, RedisLock } from '../../lib';
-import { LUA } from '../../lib/storage/scripts.generated';
 import { addressesOf, existsOnAll, useLocks, useMasters, useProxies } from '../support/locks';
 import { until } from '../support/until';
 
@@ -111,23 +110,3 @@ for (const size of [1, 3]) {
     });
   });
 }
-
-describe("A write of the drop-in class's plain keys", () => {
-  const masters = useMasters(1);
-
-  for (const [title, value, maxReplacedMs, isKept] of [
-    ['keeps the longer TTL of a later write', 'token', TTL_MS, true],
-    ['shortens the lock if the caller means to', 'token', LONGER_MS, false],
-    ['shortens the lock if the caller does not know its TTL', 'token', '', false],
-    ['replaces the TTL of a value that it overwrites', 'replaceable', TTL_MS, false],
-  ] as const) {
-    it(title, async () => {
-      const master = masters[0] ?? expect.fail('there is no master');
-      await master.command('SET', 'key', value, 'PX', LONGER_MS);
-      await master.command('EVAL', LUA.writePlainKeys, 1, 'key', 'token', TTL_MS, maxReplacedMs, 'replaceable');
-
-      expect(await master.command('GET', 'key')).to.equal('token');
-      expect(Number(await master.command('PTTL', 'key')) > TTL_MS).to.equal(isKept);
-    });
-  }
-});

@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import { ConflictException } from 'pip-services4-commons-node';
-import { PROBE_WRITES } from '../../lib/protocol/probeWrites';
 import { existsOnAll, thrownBy } from '../support/locks';
 import { useLocks, useMasters, valuesOn } from '../support/locks';
 import { until } from '../support/until';
@@ -37,15 +36,6 @@ describe('Masters that are out of memory', () => {
 
     expect(lease.remaining()).to.be.above(TTL_MS);
     for (const key of KEYS) await untilExtended(key);
-  });
-
-  it('reject the write probe until they have free memory again', async () => {
-    const probe = (): Promise<unknown> | undefined => masters[0]?.command('EVAL', PROBE_WRITES.source, 1, 'trial');
-    await setMaxMemory(1);
-    expect(await probe()?.catch(String)).to.match(/OOM/);
-    await setMaxMemory(0);
-
-    expect(await probe()).to.equal(1);
   });
 
   it('shorten a lock', async () => {

@@ -1,7 +1,6 @@
 import { expect } from 'chai';
 import { ConflictException } from 'pip-services4-commons-node';
 import type { Lease, RedisLock } from '../../lib';
-import { WRITE_FENCING_TOKEN } from '../../lib/protocol/fencing';
 import { existsOnAll, thrownBy, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
 
@@ -66,12 +65,5 @@ describe('A lease whose key is overwritten', () => {
     await overwrite('a hash', 3);
 
     await thrownBy(lock.adoptLease('123', handedOver), ConflictException, 'LOCK_LOST');
-  });
-
-  it('with a hash gets no fencing token', async () => {
-    const [master] = masters;
-    await master?.command('HSET', 'key', 'field', '1');
-
-    expect(await master?.command('EVAL', WRITE_FENCING_TOKEN.source, 1, 'key', 'a token', 7, '')).to.eql(['gone']);
   });
 });

@@ -12,7 +12,9 @@ export interface Mutant {
   readonly text: string;
   readonly replacement: string;
   readonly spec: string;
-  /** The title of the test, or a part of it, as it is written in the spec file. */
+  /** The file from which the spec takes the test, if that is a row of a script's table. */
+  readonly table?: string;
+  /** The title of the test, or a part of it, as it is written in the spec file or the table. */
   readonly title: string;
 }
 
@@ -22,10 +24,10 @@ export function mutate(source: string, { text, replacement }: Mutant): string {
 }
 
 /** Says how a mutant no longer fits the source or the specs. Returns null if it does fit. */
-export function findMismatch({ file, text, spec, title }: Mutant): string | null {
-  const missing = [file, spec].find((path) => !existsSync(join(ROOT, path)));
+export function findMismatch({ file, text, spec, table = spec, title }: Mutant): string | null {
+  const missing = [file, spec, table].find((path) => !existsSync(join(ROOT, path)));
   if (missing !== undefined) return `${missing} does not exist`;
   const count = readFileSync(join(ROOT, file), 'utf8').split(text).length - 1;
   if (count !== 1) return `${file} must contain this once, not ${count} times: ${text}`;
-  return readFileSync(join(ROOT, spec), 'utf8').includes(title) ? null : `${spec} has no test "${title}"`;
+  return readFileSync(join(ROOT, table), 'utf8').includes(title) ? null : `${table} has no test "${title}"`;
 }

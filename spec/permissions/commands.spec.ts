@@ -3,9 +3,8 @@ import { ConfigException, ConnectionException } from 'pip-services4-commons-node
 import type { RedisLock } from '../../lib';
 import type { RunScript } from '../../lib/master/Script';
 import { parseServerInfo, type ServerInfo } from '../../lib/master/ServerInfo';
-import { ASSIGN_RUN_ID, withSubstituteRunId } from '../../lib/master/substituteRunId';
+import { withSubstituteRunId } from '../../lib/master/substituteRunId';
 import { readGuardRecord } from '../../lib/protocol/guardScripts';
-import { GUARD_KEY } from '../../lib/storage/constants';
 import { ownMembership } from '../support/guardStates';
 import { addressesOf, collectWarnings, FAILING_OPEN, LONG, thrownBy, useLocks } from '../support/locks';
 import { RedisServer } from '../support/RedisServer';
@@ -100,18 +99,6 @@ describe('A server without one of the Redis commands', () => {
       await nameless.restartEmpty();
       await until(() => lock.getStatus().masters[0]?.state === 'recovering', 'the master is recovering');
       await until(() => lock.getStatus().masters[0]?.state === 'ready', 'the master is ready');
-    });
-
-    it('keeps its identity while it runs, and gets a new one when its start time changes', async () => {
-      const server = await without();
-      const assignRunId = (name: string, uptimeS: number): Promise<unknown> =>
-        server.command('EVAL', ASSIGN_RUN_ID.source, 1, GUARD_KEY, name, uptimeS);
-      expect(await assignRunId('one', 100)).to.equal('one');
-      expect(await assignRunId('two', 100)).to.equal('one');
-      expect(await assignRunId('three', 10)).to.equal('three');
-      expect(await assignRunId('four', 10)).to.equal('three');
-      expect(await assignRunId('without INFO', -1)).to.equal('three');
-      expect(await server.command('HEXISTS', GUARD_KEY, 'undated')).to.equal(0);
     });
 
     it('remembers the identity from a process without INFO when one with INFO replaces it', async () => {

@@ -1,10 +1,5 @@
 import { expect } from 'chai';
-import { GUARD_KEY } from '../../lib/storage/constants';
-import { READER } from '../../lib/protocol/lockKinds';
-import { tokenFactory } from '../../lib/protocol/token';
-import { MERGE_LOCKS } from '../../lib/protocol/mergeLocks';
 import { addressesOf, useLocks, useMasters } from '../support/locks';
-import type { Master } from '../support/Master';
 import { until } from '../support/until';
 
 const TTL_MS = 30_000;
@@ -22,19 +17,6 @@ describe('Read locks', () => {
 
     expect(await write.tryAcquire()).to.equal(null);
     expect(await read.tryAcquire()).to.equal(null);
-  });
-
-  it('are copied with one write for a thousand readers, because the script blocks the master', async () => {
-    const [master] = masters as unknown as readonly [Master];
-    const newToken = tokenFactory('reader');
-    const readers = Array.from({ length: 1000 }, () => ['prices', newToken(READER), TTL_MS]).flat();
-    await master.command('HSET', GUARD_KEY, 'life', 'n1');
-    await master.command('CONFIG', 'RESETSTAT');
-    const args = ['@list', 'n1', 'claim', '', ...readers];
-
-    expect(await master.command('EVAL', MERGE_LOCKS.source, 1, GUARD_KEY, ...args)).to.deep.equal(['merged']);
-    expect(String(await master.command('GET', 'prices')).split(',')).to.have.length(1000);
-    expect(await master.command('INFO', 'commandstats')).to.match(/cmdstat_set:calls=1,/);
   });
 
   it('can be released by an ACL user with only the required permissions', async () => {

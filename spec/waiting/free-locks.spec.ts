@@ -1,7 +1,6 @@
 /** An instance that has waited once sends its waiter id with every later call, although most keys have no wait queue. */
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
-import { RELEASE } from '../../lib/protocol/release';
 import { QUEUE_PREFIX, RESERVED_PREFIX } from '../../lib/storage/constants';
 import { LONG, useLocks, useMasters } from '../support/locks';
 import type { Master } from '../support/Master';
@@ -80,13 +79,6 @@ describe('An instance that has waited once', () => {
     const commands = await commandsOf(lock.readWriteLock('key', WAIT).read);
 
     expect(commands).to.include.keys('set').and.not.to.have.any.keys('zrem', 'zrange', 'zpopmin', 'del');
-  });
-
-  it('returns to a wait queue that no longer exists when its grant is rolled back', async () => {
-    await master().command('SET', 'key', 'token');
-    await master().command('EVAL', RELEASE.source, 1, 'key', 'token', waiterId, 0, LONG, '', '');
-
-    expect(await waitersOn(master(), 'key')).to.eql([waiterId]);
   });
 
   it('cancels its reservation with its release if the master has missed the grant and has no queue', async () => {

@@ -51,22 +51,6 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
     title: 'after a flush',
   },
   {
-    bug: 'an unknown uptime replaces the substitute run ID',
-    file: 'lib/storage/lua/assignRunId.lua',
-    text: "storedId and uptimeSeconds == '-1'",
-    replacement: 'false',
-    spec: 'spec/permissions/commands.spec.ts',
-    title: 'keeps its identity',
-  },
-  {
-    bug: 'an undated run ID is forgotten when it is replaced',
-    file: 'lib/storage/lua/assignRunId.lua',
-    text: "storedStart == '0'",
-    replacement: 'false',
-    spec: 'spec/permissions/commands.spec.ts',
-    title: 'remembers the identity',
-  },
-  {
     bug: 'the previous connection survives a change of the right to INFO',
     file: 'lib/master/connection/Handshake.ts',
     text: 'areComparable && previous.runId',
