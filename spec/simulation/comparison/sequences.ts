@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { GUARD_FORMAT, GUARD_KEY, RESERVED_PREFIX } from '../../../lib/storage/constants';
 import type { Operation, ReproducibleError, Word } from './Operation';
-import { scriptCalls, withUniqueTimes } from './scriptCalls';
+import { lockCalls, type RandomCall, recoveryCalls, toOperation, uniqueQueueTtlMs } from './scriptCalls';
 import * as values from './values';
 
 const MAX_OPERATIONS = 30;
@@ -47,8 +47,16 @@ const faults: readonly Weighted[] = [
 
 /** Random operations on one server. */
 export const sequences: fc.Arbitrary<readonly Operation[]> = fc
-  .array(fc.oneof(...scriptCalls, ...commands, ...faults), { maxLength: MAX_OPERATIONS, size: 'max' })
-  .map((operations) => withUniqueTimes(operations, MAX_OPERATIONS));
+  .array(fc.oneof(...lockCalls(values.fencingToken), ...recoveryCalls, ...commands, ...faults), {
+    maxLength: MAX_OPERATIONS,
+    size: 'max',
+  })
+  .map((steps) => steps.map(encodeStep));
+
+function encodeStep(step: RandomCall | Operation, index: number): Operation {
+  if ('kind' in step) return step;
+  return toOperation(step.encode({ queueTtlMs: uniqueQueueTtlMs(index, MAX_OPERATIONS), sharesClock: false }));
+}
 
 function command(weight: number, ...words: readonly (Word | fc.Arbitrary<Word>)[]): Weighted {
   const arbitraries = words.map((word) => (typeof word === 'object' ? word : fc.constant(word)));
