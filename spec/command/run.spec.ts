@@ -27,6 +27,13 @@ describe('redlock run', function () {
     expect(ended.errors).to.equal('');
   });
 
+  it('gives a nested job its own fencing token, and not the one that it inherits', async () => {
+    const args = ['run', 'job', '--fencing', ...shell('echo "$REDLOCK_FENCING_TOKEN"')];
+    const { output } = await start(args, undefined, ['env', 'REDLOCK_FENCING_TOKEN=7', ...REDLOCK]).ended;
+
+    expect(Number(output)).to.be.above(7);
+  });
+
   it('names the arguments and variables that are not UTF-8, but prints no secret', async () => {
     const script = 'u=$(printf "\\374"); TOKEN=secret$u exec "$@" run key$u -- true M${u}ller Möller db://a:secret$u@b';
     const { code, errors } = await start(REDLOCK, undefined, ['sh', '-c', script, 'sh']).ended;

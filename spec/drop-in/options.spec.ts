@@ -4,6 +4,7 @@ import { Redis } from 'ioredis';
 import Redlock from '../../lib/redlock';
 import type { Master } from '../support/Master';
 import { startMasters } from '../support/masters';
+import { GENEROUS_TIMEOUTS } from '../support/timeouts';
 
 const LONG = 60_000;
 
@@ -33,6 +34,26 @@ describe('The options of a Redlock', () => {
       expect(create(options).settings).to.include({ retryCount: 2, retryDelay: 30, retryJitter: 4, driftFactor: 0.05 });
       expect(create(options, { retryCount: 7 }).settings).to.include({ retryCount: 7, retryDelay: 30 });
     }
+  });
+
+  for (const method of ['acquire', 'using'] as const) {
+    it(`yield to the retries of a call to ${method}, as the settings of the instance do`, async () => {
+      const redlock = create({ ...GENEROUS_TIMEOUTS, retries: 5 }, { retryCount: 3, retryDelay: 1, retryJitter: 0 });
+      await client.set('key', 'another holder', 'PX', 10 * LONG);
+      const args = [['key'], LONG, { retryCount: 1 }] as const;
+      const call = method === 'acquire' ? redlock.acquire(...args) : redlock.using(...args, async () => {});
+
+      expect(await call.catch((error: unknown) => error))
+        .to.have.property('attempts')
+        .with.lengthOf(2);
+    });
+  }
+
+  it('yield to the drift factor of a call, as the settings of the instance do', async () => {
+    const redlock = create({ ...GENEROUS_TIMEOUTS, drift_factor: 0.01 }, { driftFactor: 0.02 });
+    const { expiration } = await redlock.acquire(['key'], LONG, { driftFactor: 0.4 });
+
+    expect(expiration).to.be.at.most(Date.now() + 0.6 * LONG);
   });
 
   it('need clients, and a URI in their place is explained at the first call, without its password', async () => {

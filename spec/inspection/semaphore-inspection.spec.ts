@@ -36,6 +36,17 @@ for (const size of [1, 3]) {
       for (const lease of leases) expect((await lease.release()).kind).to.equal('lost');
     });
 
+    it('lists and releases more permits than fit into one batch', async () => {
+      const count = 110;
+      const lock = await open();
+      const reports = lock.semaphore('reports', count, { ttl: LONG });
+      for (let held = 0; held < count; held += 1) await reports.acquire();
+
+      expect(new Set((await lock.list(null)).map(({ key }) => key))).to.have.lengthOf(count);
+      expect(await lock.forceRelease(null, 'reports')).to.have.lengthOf(count);
+      expect((await lock.inspect(null, 'reports')).isHeld).to.equal(false);
+    });
+
     it('prefers a held mutex with the same key, and leaves the permits alone when it releases that', async () => {
       const [first, second] = [await open({ owner: 'mutex' }), await open({ owner: 'semaphore' })];
       await first.mutex('reports').acquire();

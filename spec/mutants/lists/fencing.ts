@@ -138,4 +138,12 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
     spec: 'spec/recovery/unit/steps.spec.ts',
     title: 'keeps the fencing counter of a source',
   },
+  {
+    bug: "a nested job inherits the outer one's token",
+    file: 'lib/cli/superviseJob.ts',
+    text: '...process.env, ...token',
+    replacement: '...token, ...process.env',
+    spec: 'spec/command/run.spec.ts',
+    title: 'gives a nested job its own fencing token',
+  },
 ];
