@@ -25,7 +25,10 @@ export interface Row {
   readonly adapt?: (script: Script) => Script;
   /** A call, or a function that makes calls and whose result counts as the reply. */
   readonly call: ScriptCall | ((run: RunScript, replicationId: string) => Promise<unknown>);
-  /** Servers word their errors differently, so only the code counts. A failed call gives `{ error: 'OOM' }`, for example. */
+  /**
+   * Servers word their errors differently, so only the code counts. A failed call gives `{ error: 'OOM' }`, for
+   * example.
+   */
   readonly reply: unknown;
   /** All keys after the call. Default: the same as before, with the same TTLs. */
   readonly after?: Keys;

@@ -88,7 +88,9 @@ export class TableServer {
     }
   }
 
-  /** Returns the reply, which may be an error. Any other failure is thrown, because it says nothing about the script. */
+  /**
+   * Returns the reply, which may be an error. Any other failure is thrown, because it says nothing about the script.
+   */
   async #call(name: ScriptName, { call, adapt }: Row, source: string): Promise<unknown> {
     const adapted = withStoppedClock(adapt?.(defineScript(source)).source ?? source);
     const run: RunScript = (script, keys, args) => {

@@ -1,4 +1,4 @@
-/** A test that sets only the default, or only the option of the call, passes whichever of the two the library prefers. */
+/** A test that sets only the default, or only the option of the call, passes whichever one the library prefers. */
 import { expect } from 'chai';
 import { singleFlight, type RedisLock } from '../../../lib';
 import { GUARD_MS, useVirtualMasters } from '../../support/virtualMasters';

@@ -74,7 +74,9 @@ async function findBrokenRule(
   return null;
 }
 
-/** Makes an endless loop fail. Redis cannot interrupt a script that has written, so it would block the server for good. */
+/**
+ * Makes an endless loop fail. Redis cannot interrupt a script that has written, so it would block the server for good.
+ */
 function withBoundedLoops(source: string): string {
   const count = `iterations = iterations + 1 assert(iterations < ${MAX_ITERATIONS}, 'endless loop')`;
   return `local iterations = 0\n${source.replace(/\bwhile\b.*?\bdo\b|\brepeat\b/gs, `$& ${count}`)}`;

@@ -31,7 +31,9 @@ const page = (...found: readonly unknown[]): unknown => ['page', '0', found];
 const withOwner = (owner: string): string => OURS.replace('owner', owner);
 const LONGEST = withOwner('x'.repeat(MAX_OWNER_LENGTH));
 
-/** Reads a page as the library does on a server that forbids SCAN in scripts. The client's own SCAN finds `b` and `a`. */
+/**
+ * Reads a page as the library does on a server that forbids SCAN in scripts. The client's own SCAN finds `b` and `a`.
+ */
 function readScannedKeys(run: RunScript): Promise<unknown> {
   const send = stub<Parameters<LockSource['run']>, Promise<unknown>>();
   send.callsFake((script, _numKeys, args) => run(script, [], [...args, '']));

@@ -2,7 +2,9 @@ import { DATA, FOREVER, LONGER, OTHER_LIBRARY, OURS, SHORTER, text, THEIRS, TTL 
 import { KEY_A, KEY_B, plainKeys } from '../fixtures/plainKeys';
 import type { Keys, Row } from '../Row';
 
-/** The encoder is private to `PlainKeys`, so the rows expect the results of that class instead of the script's replies. */
+/**
+ * The encoder is private to `PlainKeys`, so the rows expect the results of that class instead of the script's replies.
+ */
 function write({ maxReplacedMs = TTL, holdsQuorum = false } = {}): Row['call'] {
   return (run) => plainKeys(run).write({ ttlMs: TTL, maxReplacedMs }, () => holdsQuorum);
 }
