@@ -10,6 +10,8 @@ import { waitOnce } from './waitOnce';
 
 const TTL_MS = 10_000;
 
+type Options = NonNullable<library.RedisLockConfig['options']>;
+
 const work = async (): Promise<void> => {};
 
 /** The directory of this version. */
@@ -28,7 +30,7 @@ export async function loadLibrary(version = THIS_VERSION): Promise<typeof librar
 export async function openLock(
   masters: readonly Endpoint[],
   version = THIS_VERSION,
-  options: NonNullable<library.RedisLockConfig['options']> = {},
+  options: Options = {},
 ): Promise<library.RedisLock> {
   const { RedisLock } = await loadLibrary(version);
   const lock = new RedisLock();
@@ -39,8 +41,12 @@ export async function openLock(
 }
 
 /** This library, through tryAcquireLock and releaseLock. */
-export async function facade(masters: readonly Endpoint[], version = THIS_VERSION): Promise<Contender> {
-  const lock = await openLock(masters, version);
+export async function facade(
+  masters: readonly Endpoint[],
+  version = THIS_VERSION,
+  options: Options = {},
+): Promise<Contender> {
+  const lock = await openLock(masters, version, options);
   return {
     name: 'this library',
     pair: async (key) => {
@@ -52,8 +58,12 @@ export async function facade(masters: readonly Endpoint[], version = THIS_VERSIO
 }
 
 /** This library, through `withLock`. */
-export async function withLock(masters: readonly Endpoint[], version = THIS_VERSION): Promise<Contender> {
-  const lock = await openLock(masters, version);
+export async function withLock(
+  masters: readonly Endpoint[],
+  version = THIS_VERSION,
+  options: Options = {},
+): Promise<Contender> {
+  const lock = await openLock(masters, version, options);
   return {
     name: 'this library',
     pair: (key) => lock.mutex(key, { ttl: TTL_MS }).withLock(work),

@@ -1,0 +1,58 @@
+/**
+ * Answers the scripts of this process without the network. Real replies arrive in batches of varying size, which would
+ * make the counts differ from run to run.
+ */
+import net from 'node:net';
+
+const SCRIPT_CALL = '\r\nevalsha\r\n';
+
+/** Both libraries take this for the success of an acquire or a release of one key. */
+const SUCCESS = ':1\r\n';
+
+/** Create it before the library connects. */
+export class InstantReplies {
+  sentBytes = 0;
+  readonly #connections: { readonly socket: net.Socket; unanswered: number }[] = [];
+
+  constructor() {
+    const { connect } = net;
+    const connectAndRecord = (options: net.NetConnectOpts): net.Socket => {
+      const socket = connect(options);
+      this.#connections.push({ socket, unanswered: 0 });
+      return socket;
+    };
+    Object.assign(net, { connect: connectAndRecord, createConnection: connectAndRecord });
+  }
+
+  /** From now on, nothing reaches the servers. */
+  takeOver(): void {
+    for (const connection of this.#connections) {
+      connection.socket.write = (text: string): boolean => {
+        this.sentBytes += Buffer.byteLength(text);
+        for (let at = text.indexOf(SCRIPT_CALL); at >= 0; at = text.indexOf(SCRIPT_CALL, at + 1)) {
+          connection.unanswered += 1;
+        }
+        return true;
+      };
+    }
+  }
+
+  /** Answers until no more scripts are sent. The event loop gets no turn meanwhile, so no timer adds its own work. */
+  answerAll(onIdle: () => void): void {
+    afterWrites(() => {
+      const waiting = this.#connections.filter(({ unanswered }) => unanswered > 0);
+      if (waiting.length === 0) return onIdle();
+      for (const connection of waiting) {
+        const replies = Buffer.alloc(connection.unanswered * SUCCESS.length, SUCCESS);
+        connection.unanswered = 0;
+        connection.socket.emit('data', replies);
+      }
+      this.answerAll(onIdle);
+    });
+  }
+}
+
+/** The library writes a batch in the tick after its promise callbacks, so this waits for one tick longer. */
+function afterWrites(callback: () => void): void {
+  queueMicrotask(() => process.nextTick(() => process.nextTick(callback)));
+}
