@@ -48,10 +48,16 @@ for (const [subject, call] of Object.entries(CALLS)) {
       expect(await outcomeOf(defaults, { signal: AbortSignal.abort('cancelled') })).to.equal('cancelled');
     });
 
-    it('the context of the call identifies a timeout', async () => {
-      const error = await outcomeOf({ context: 'default' }, { ...IMPATIENT, context: 'call' });
-
-      expect(error).to.have.property('trace_id', 'call');
-    });
+    for (const [failure, timeout] of [
+      ['a timeout', IMPATIENT.timeout],
+      ['an invalid option', NaN],
+    ] as const) {
+      it(`the context of the call identifies ${failure}`, async () => {
+        expect(await outcomeOf({ context: 'default' }, { context: 'call', timeout })).to.have.property(
+          'trace_id',
+          'call',
+        );
+      });
+    }
   });
 }
