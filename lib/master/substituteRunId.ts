@@ -7,7 +7,7 @@ import { unexpectedReplyError } from './replies';
 import { defineScript, type RunScript, type Script } from './Script';
 import type { ServerInfo } from './ServerInfo';
 
-export const ASSIGN_RUN_ID: Script = defineScript(LUA.assignRunId);
+const ASSIGN_RUN_ID: Script = defineScript(LUA.assignRunId);
 
 export async function withSubstituteRunId(server: ServerInfo, address: string, run: RunScript): Promise<ServerInfo> {
   const runId = await run(ASSIGN_RUN_ID, [GUARD_KEY], [randomUUID().replaceAll('-', ''), server.uptimeS ?? -1]);
