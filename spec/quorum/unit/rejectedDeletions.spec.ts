@@ -115,7 +115,7 @@ describe('The deletions that a master rejects', () => {
 
   it('end with their TTL', async () => {
     const { master, clock } = stubbed();
-    await reject('key', 200, BUSY);
+    await reject('key', 2_000, BUSY);
     await clock.tickAsync(LONG);
     expect([clock.countTimers(), master.orphansOn(['key'])]).to.eql([0, []]);
   });
