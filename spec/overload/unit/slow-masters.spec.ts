@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { stub } from 'sinon';
 import { campaign, type RedisLock } from '../../../lib';
 import { GUARD_MS, hasKey, useVirtualMasters } from '../../support/virtualMasters';
 
@@ -69,13 +70,11 @@ describe('A process whose masters keep answering later than node_timeout', () =>
     });
   }
 
-  it('notices a hang within the round limit', async () => {
+  it('fails a call in a hang after the round limit, and one timeout for replacing an idle connection', async () => {
     await openAndSlowDown(600);
     masters.at(0).hang(GUARD_MS);
-    const { code, tookMs } = await outcomeOf(attempt());
 
-    expect(code).to.equal('NO_QUORUM');
-    expect(tookMs).to.be.within(1_000, 2_000 + SLACK_MS);
+    await expectOutcome(attempt(), 'NO_QUORUM', 2_500);
   });
 
   for (const event of ['the replies are prompt again', 'its connection has been replaced'] as const) {
@@ -96,6 +95,17 @@ describe('A process whose masters keep answering later than node_timeout', () =>
     });
   }
 
+  it('resends a release if a firewall has dropped the idle connection since the server recovered', async () => {
+    await openAndSlowDown(600);
+    await masters.run(lock.acquireLock(null, 'key', GUARD_MS));
+    setDelay(0);
+    await masters.advance(GUARD_MS / 2);
+    stub(masters.at(0), 'receive').callThrough().onFirstCall().returns();
+
+    expect((await outcomeOf(lock.releaseLock(null, 'key'))).code).to.equal('done');
+    expect(hasKey(masters.at(0), 'key')).to.equal(false);
+  });
+
   it('stops waiting for an attempt in flight when it closes', async () => {
     await openAndSlowDown(1_500);
     const call = attempt();
@@ -105,11 +115,11 @@ describe('A process whose masters keep answering later than node_timeout', () =>
     await expectOutcome(call, 'CLOSED', 490);
   });
 
-  it('spends one timeout on its releases when it closes, and one on their repetition', async () => {
+  it('gives its releases three timeouts to run when it closes', async () => {
     await openAndSlowDown(600);
     await masters.run(attempt());
 
-    await expectOutcome(lock.close(), 'done', 1_000);
+    await expectOutcome(lock.close(), 'done', 1_500);
     expect(hasKey(masters.at(0), 'key')).to.equal(false);
   });
 
@@ -131,14 +141,28 @@ describe('A process whose masters keep answering later than node_timeout', () =>
     await expectOutcome(call, 'aborted', 590);
   });
 
-  it('reports a lock as held behind a local holder, but not behind an attempt that is still unanswered', async () => {
+  it('reports a lock as held behind a local holder, but not behind an attempt that has outlasted node_timeout', async () => {
     await openAndSlowDown(900);
     const first = lock.mutex('key').acquire();
     const behind = (): Promise<unknown> => lock.mutex('key', { timeout: 200 }).acquire();
 
+    await expectOutcome(behind(), 'LOCK_TIMEOUT', 200);
+    await masters.advance(150);
     await expectOutcome(behind(), 'NO_QUORUM', 200);
     await masters.run(first);
     await expectOutcome(behind(), 'LOCK_TIMEOUT', 200);
+  });
+
+  it('keeps following the suggestions for a free permit if simultaneous calls collide', async () => {
+    await openAndSlowDown(600);
+    const permits = 12;
+    const semaphore = lock.semaphore('pool', permits);
+    const leases = await masters.run(
+      Promise.all(Array.from({ length: permits }, () => semaphore.tryAcquire())),
+      GUARD_MS,
+    );
+
+    expect(leases).not.to.include(null);
   });
 
   it('keeps leading although two replies take longer than a third of the TTL, and keeps a third for stopping', async () => {

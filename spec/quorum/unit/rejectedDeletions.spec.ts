@@ -60,14 +60,15 @@ describe('The deletions that a master rejects', () => {
 
   it('take turns', async () => {
     await reject('denied', 40, DENIED);
-    await reject('key', 1, BUSY);
+    await reject('key', 1, DENIED);
     errors.delete('key');
     await stubbed().clock.tickAsync(3_000);
     expect(deletedCount).to.equal(1);
   });
 
-  it('do not make a lock wait behind possible copies that are always denied', async () => {
-    await reject('denied', 1_000, DENIED, true);
+  it('do not make a lock wait behind keys that are always denied', async () => {
+    await reject('denied', 1_000, DENIED);
+    await reject('never granted', 1_000, DENIED, true);
     await reject('key', 1, BUSY);
     errors.delete('key');
     await stubbed().clock.nextAsync();

@@ -16,7 +16,9 @@ describe('An attempt that keeps losing the race for a suggested permit', () => {
 
   /** Returns whether a further round follows each refusal. The refusals arrive after these delays. */
   function followUpsAfter(delaysMs: readonly number[], timeoutMs = Infinity): readonly boolean[] {
-    const session = { options: { nodeTimeoutMs: NODE_TIMEOUT_MS }, masterSet: { quorum: 1, detectStall: () => false } };
+    const session = {
+      masterSet: { quorum: 1, slowMasters: { longestTimeoutMs: NODE_TIMEOUT_MS }, detectStall: () => false },
+    };
     const queue = { onProgress() {} } as LocalQueue;
     const followUps = new FollowUpRounds(session as AcquireSession, budgetOf(timeoutMs), queue, new PermitPicker(2));
     const semaphore = { freePermit: 1, permitCount: 2 };
