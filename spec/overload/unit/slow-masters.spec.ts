@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { stub } from 'sinon';
+import { spy, stub } from 'sinon';
 import { campaign, type RedisLock } from '../../../lib';
 import { GUARD_MS, hasKey, useVirtualMasters } from '../../support/virtualMasters';
 
@@ -80,6 +80,7 @@ describe('A process whose masters keep answering later than node_timeout', () =>
   for (const event of ['the replies are prompt again', 'its connection has been replaced'] as const) {
     it(`notices a hang as soon as usual once ${event}`, async () => {
       await openAndSlowDown(600);
+      await masters.run(lock.mutex('slow').acquire());
       setDelay(0);
       if (event === 'the replies are prompt again') {
         await masters.advance(4_000);
@@ -123,12 +124,43 @@ describe('A process whose masters keep answering later than node_timeout', () =>
     expect(hasKey(masters.at(0), 'key')).to.equal(false);
   });
 
+  it('closes within five timeouts although late replies keep causing further requests', async () => {
+    await openAndSlowDown(1_500);
+    const { rounds } = (await lock.mutex('key').session({})).masterSet;
+    const requests = setInterval(() => rounds.leaveWaitQueues(['key'], 'waiter'), 400);
+    await masters.advance(400);
+    const { tookMs } = await outcomeOf(lock.close());
+    clearInterval(requests);
+
+    expect(tookMs).to.be.below(2_500);
+  });
+
   it('refuses a lock whose grant would take more than a third of its validity', async () => {
     await openAndSlowDown(900);
 
     expect((await outcomeOf(attempt(2_500))).code).to.equal('NO_QUORUM');
     await masters.advance(GUARD_MS);
     await expectOutcome(attempt(3_000), 'done', 900);
+  });
+
+  it('grants a short lock if its reply comes within node_timeout after all', async () => {
+    await openAndSlowDown(900);
+    setDelay(450);
+
+    await expectOutcome(attempt(1_000), 'done', 450);
+  });
+
+  it('does not give up a younger request together with one that has timed out', async () => {
+    await openAndSlowDown(600, { outage_timeout: 1_200 });
+    masters.at(0).hang(1_400);
+    const older = lock
+      .mutex('older')
+      .tryAcquire()
+      .catch(({ code }: { readonly code: string }) => code);
+    await masters.advance(500);
+
+    await expectOutcome(attempt(), 'done', 900);
+    expect(await older).to.equal('NO_QUORUM');
   });
 
   it('does not repeat such a round for a call that has been aborted', async () => {
@@ -151,6 +183,27 @@ describe('A process whose masters keep answering later than node_timeout', () =>
     await expectOutcome(behind(), 'NO_QUORUM', 200);
     await masters.run(first);
     await expectOutcome(behind(), 'LOCK_TIMEOUT', 200);
+  });
+
+  it('reports a lock as held behind an attempt that merely replaces a connection to a prompt master', async () => {
+    await open();
+    await masters.advance(1_000);
+    stub(masters.at(0), 'receive').callThrough().onFirstCall().returns();
+    const first = lock.mutex('key').acquire();
+    const { code } = await outcomeOf(lock.mutex('key', { timeout: 510 }).acquire());
+    await masters.run(first);
+
+    expect(code).to.equal('LOCK_TIMEOUT');
+  });
+
+  it('does not count an attempt that has ended as unanswered', async () => {
+    await openAndSlowDown(600);
+    const semaphore = lock.semaphore('pool', 2);
+    const { localQueues } = await semaphore.session({});
+    const join = spy(localQueues, 'join');
+    await masters.run(semaphore.acquire());
+
+    expect(join.firstCall.returnValue.attemptStartedMs).to.equal(Infinity);
   });
 
   it('keeps following the suggestions for a free permit if simultaneous calls collide', async () => {
