@@ -27,11 +27,11 @@ const replies = new InstantReplies();
 let serial = 1_000_000;
 
 /** Runs bursts of locks, and returns the median growth of a counter for each lock. */
-async function growthPerLock({ pair }: Contender, read: () => number, bursts = COUNTED_BURSTS): Promise<number> {
+async function growthPerLock(contender: Contender, read: () => number, bursts = COUNTED_BURSTS): Promise<number> {
   const growths: number[] = [];
   while (growths.length < bursts) {
     const before = read();
-    const locks = Array.from({ length: LANES }, () => pair(`orders/${(serial += 1)}`));
+    const locks = Array.from({ length: LANES }, () => contender.pair(`orders/${(serial += 1)}`));
     await new Promise<void>((resolve) => replies.answerAll(resolve));
     growths.push((read() - before) / LANES);
     await Promise.all(locks);
@@ -51,7 +51,7 @@ async function count(contender: Contender): Promise<Counts> {
   const heapBytes = await growthPerLock(contender, usedHeap);
 
   let [readings, promises] = [0, 0];
-  // The clocks stand still, or the counts would include work that is done once in so many milliseconds.
+  // The clocks are frozen, or the counts would include work that is done once in so many milliseconds.
   for (const clock of [performance, Date]) {
     const nowMs = clock.now();
     clock.now = (): number => {
