@@ -196,6 +196,27 @@ describe('A process whose masters keep answering later than node_timeout', () =>
     expect(code).to.equal('LOCK_TIMEOUT');
   });
 
+  it('reports a full semaphore as held behind an attempt of several rounds that are each answered in time', async () => {
+    await openAndSlowDown(600);
+    setDelay(300);
+    const other = await masters.open({ ttl: GUARD_MS }, 1);
+    const calls: Promise<unknown>[] = [];
+    for (let index = 0; index < 100; index += 1) {
+      for (const each of [lock, other]) {
+        const call = each.semaphore('pool', 3).tryAcquire();
+        calls.push(
+          call.then(
+            (lease) => void lease?.release(),
+            ({ code }: { readonly code: string }) => code,
+          ),
+        );
+      }
+      await masters.advance(100);
+    }
+
+    expect(await masters.run(Promise.all(calls))).not.to.include('NO_QUORUM');
+  });
+
   it('does not count an attempt that has ended as unanswered', async () => {
     await openAndSlowDown(600);
     const semaphore = lock.semaphore('pool', 2);
@@ -203,7 +224,7 @@ describe('A process whose masters keep answering later than node_timeout', () =>
     const join = spy(localQueues, 'join');
     await masters.run(semaphore.acquire());
 
-    expect(join.firstCall.returnValue.attemptStartedMs).to.equal(Infinity);
+    expect(join.firstCall.returnValue.unansweredSinceMs).to.equal(Infinity);
   });
 
   it('keeps following the suggestions for a free permit if simultaneous calls collide', async () => {
