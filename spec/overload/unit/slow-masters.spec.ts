@@ -124,15 +124,19 @@ describe('A process whose masters keep answering later than node_timeout', () =>
     expect(hasKey(masters.at(0), 'key')).to.equal(false);
   });
 
-  it('closes within five timeouts although late replies keep causing further requests', async () => {
+  it('waits for two timeouts in all when it closes, although late replies keep causing further requests', async () => {
     await openAndSlowDown(1_500);
     const { rounds } = (await lock.mutex('key').session({})).masterSet;
     const requests = setInterval(() => rounds.leaveWaitQueues(['key'], 'waiter'), 400);
     await masters.advance(400);
+    const call = attempt().catch(() => {});
+    await masters.advance(1);
     const { tookMs } = await outcomeOf(lock.close());
     clearInterval(requests);
 
-    expect(tookMs).to.be.below(2_500);
+    await call;
+    // The deletion of the attempt's token takes two more.
+    expect(tookMs).to.be.closeTo(2_000, SLACK_MS);
   });
 
   it('refuses a lock whose grant would take more than a third of its validity', async () => {
