@@ -7,7 +7,9 @@ export type FleetEvent =
   /** One master is down and restarts empty, calls arrive at twice the capacity, or one call keeps the popular key. */
   | { readonly kind: 'stop' | 'spike' | 'slow holder'; readonly ms: number }
   /** The only master stalls twice within 2 s, and then every 10 s. */
-  | { readonly kind: 'repeated stall'; readonly ms: number };
+  | { readonly kind: 'repeated stall'; readonly ms: number }
+  /** From now on, every reply is this late, or another client runs commands of this length in a loop. */
+  | { readonly kind: 'steady delay' | 'loop of commands'; readonly ms: number };
 
 export interface Cell {
   readonly masters: number;
@@ -17,6 +19,7 @@ export interface Cell {
   readonly caller: CallerName;
   readonly variant?:
     | 'twice as many processes'
+    | '20 processes'
     | 'overlapping key lists'
     | 'ten contended keys'
     | 'a semaphore'
@@ -64,6 +67,25 @@ export const IDLE_CELLS: readonly Cell[] = [
 /** A rule that lets the idle master forget its earlier stalls must not do so for this one. */
 const BUSY_STALLING_CELL: Cell = { ...IDLE_CELL, loadPercent: 50, variant: 'twice as many processes' };
 
+const LASTING_EVENTS: readonly FleetEvent[] = [
+  { kind: 'steady delay', ms: 600 },
+  { kind: 'steady delay', ms: 1_500 },
+  { kind: 'loop of commands', ms: 700 },
+];
+
+const SLOW_CELLS: readonly Cell[] = LASTING_EVENTS.flatMap((event): readonly Cell[] => [
+  { masters: 1, loadPercent: 0, event, caller: 'the default wait' },
+  { masters: 1, loadPercent: 0, event, caller: 'single attempts' },
+  { masters: 3, loadPercent: 0, event, caller: '50 retries' },
+  { masters: 1, loadPercent: 20, event, caller: 'a timeout of 5 s' },
+]);
+
+const LARGE_FLEET_CELLS: readonly Cell[] = [hang(3_000, 1), SPIKE].flatMap((event) =>
+  (['the default wait', 'a timeout of 5 s'] as const).map((caller): Cell => {
+    return { masters: 1, loadPercent: 60, event, caller, variant: '20 processes' };
+  }),
+);
+
 /**
  * @param isWhole false gives each pair of situation and caller only one of the loads. The loads rotate, so that each
  *   situation and each caller still meets all of them
@@ -76,11 +98,13 @@ export function cells(isWhole: boolean): readonly Cell[] {
       ),
     ),
   );
-  return [...combinations, ...VARIANTS, ...IDLE_CELLS, BUSY_STALLING_CELL];
+  return [...combinations, ...VARIANTS, ...IDLE_CELLS, BUSY_STALLING_CELL, ...SLOW_CELLS, ...LARGE_FLEET_CELLS];
 }
 
-/** How soon after the end of the event the calls must succeed again. */
-export function recoveryLimitMs({ loadPercent }: Cell): number {
+/** How soon after the end of the event, or after the start of one that lasts, the calls must succeed again. */
+export function recoveryLimitMs({ loadPercent, event }: Cell): number {
+  // At the longest delay, noticing it and connecting again takes about 10 s, and the backlog of that time as long again.
+  if (event.kind === 'steady delay' && event.ms > 1_000) return 25_000;
   return loadPercent <= 40 ? 10_000 : 20_000;
 }
 

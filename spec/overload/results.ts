@@ -1,19 +1,33 @@
-/** Reads and writes `results.txt`, which has one line for each cell, with the percentage of calls served for each seed. */
+/**
+ * Reads and writes `results.txt`, which has one line for each cell. It gives the percentages of calls served for each
+ * seed: first of the judged calls, and then of all calls from the start of the event.
+ */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const FILE = join(__dirname, 'results.txt');
 
+export interface Percents {
+  readonly judged: readonly number[];
+  readonly overall: readonly number[];
+}
+
 /** The percentages by the name of the cell. */
-export type Results = ReadonlyMap<string, readonly number[]>;
+export type Results = ReadonlyMap<string, Percents>;
 
 export function readResults(): Results {
-  const lines = [...readFileSync(FILE, 'utf8').matchAll(/^([\d ]+) {2}(.+)$/gm)];
-  return new Map(lines.map(([, percents = '', name = '']) => [name, percents.trim().split(/ +/).map(Number)]));
+  const numbers = (text = ''): readonly number[] => text.trim().split(/ +/).map(Number);
+  const lines = [...readFileSync(FILE, 'utf8').matchAll(/^([\d ]+) \| ([\d ]+) \| (.+)$/gm)];
+  return new Map(
+    lines.map(([, judged, overall, name = '']) => [name, { judged: numbers(judged), overall: numbers(overall) }]),
+  );
 }
 
 export function writeResults(results: Results): void {
   const columns = (percents: readonly number[]): string => percents.map((each) => String(each).padStart(3)).join(' ');
-  writeFileSync(FILE, [...results].map(([name, percents]) => `${columns(percents)}  ${name}\n`).join(''));
+  const lines = [...results].map(
+    ([name, { judged, overall }]) => `${columns(judged)} | ${columns(overall)} | ${name}\n`,
+  );
+  writeFileSync(FILE, `% of judged | % of all    | cell\n${lines.join('')}`);
 }

@@ -2,7 +2,7 @@
 
 import { expect } from 'chai';
 import { cells, describeCell } from './cells';
-import { readResults, writeResults } from './results';
+import { type Percents, readResults, writeResults } from './results';
 import { useWorker } from './useWorker';
 
 const IS_REWRITING = process.env['REWRITE'] === '1';
@@ -11,14 +11,17 @@ const ADVICE = 'Run "REWRITE=1 npx mocha spec/overload/table.slow.spec.ts", and 
 describe('A simulated fleet whose calls keep arriving', () => {
   const run = useWorker();
   const committed = readResults();
-  const measured = new Map<string, readonly number[]>();
+  const measured = new Map<string, Percents>();
   if (IS_REWRITING) after('rewrite the results', () => writeResults(measured));
 
   for (const cell of cells(IS_REWRITING)) {
     const name = describeCell(cell);
     it(`keeps its locks, and serves the recorded share of its calls after ${name}`, async () => {
       const results = await run(cell);
-      const percents = results.map(({ servedPercent }) => servedPercent);
+      const percents = {
+        judged: results.map(({ servedPercent }) => servedPercent),
+        overall: results.map(({ overallPercent }) => overallPercent),
+      };
       measured.set(name, percents);
 
       expect(results.filter(({ lostLocks }) => lostLocks > 0)).to.deep.equal([]);

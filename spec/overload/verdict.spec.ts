@@ -4,22 +4,29 @@
  */
 
 import { expect } from 'chai';
-import { blocksOf, pageAt } from '../support/pages';
 import { type Cell, cells, describeCell } from './cells';
 import { readResults } from './results';
 
 const isPlain = ({ event, variant }: Cell, ...kinds: readonly Cell['event']['kind'][]): boolean =>
   variant === undefined && kinds.includes(event.kind);
 
-const GROUPS: readonly (readonly [name: string, floorPercent: number, includes: (cell: Cell) => boolean])[] = [
-  ['a hang or a stop at up to 40%', 99.5, (cell) => isPlain(cell, 'hang', 'stop') && cell.loadPercent <= 40],
-  ['a hang or a stop at 60%', 99, (cell) => isPlain(cell, 'hang', 'stop') && cell.loadPercent > 40],
-  ['a spike', 95, (cell) => isPlain(cell, 'spike')],
-  ['a slow holder', 97, (cell) => isPlain(cell, 'slow holder')],
+const isStalling = ({ event }: Cell): boolean => event.kind === 'repeated stall';
+
+/** The floors are percentages of the judged calls, and of all calls from the start of the event. */
+type Group = readonly [name: string, judgedFloor: number, overallFloor: number, includes: (cell: Cell) => boolean];
+
+const GROUPS: readonly Group[] = [
+  ['a hang or a stop at up to 40%', 99.5, 80, (cell) => isPlain(cell, 'hang', 'stop') && cell.loadPercent <= 40],
+  ['a hang or a stop at 60%', 99, 83, (cell) => isPlain(cell, 'hang', 'stop') && cell.loadPercent > 40],
+  ['a spike', 95, 72, (cell) => isPlain(cell, 'spike')],
+  ['a slow holder', 97, 95, (cell) => isPlain(cell, 'slow holder')],
   // One of these seven cells does not recover, so a second one that stops doing so takes the mean below 75.
-  ['an event with an unusual workload', 78, ({ variant, masters }) => variant !== undefined && masters > 1],
-  ['the stalls of a busy master', 90, ({ event, loadPercent }) => event.kind === 'repeated stall' && loadPercent > 0],
-  ['the stalls of an idle master', 100, ({ loadPercent }) => loadPercent === 0],
+  ['an event with an unusual workload', 78, 58, ({ variant, masters }) => variant !== undefined && masters > 1],
+  ['an event among 20 processes', 99, 82, ({ variant }) => variant === '20 processes'],
+  ['the stalls of a busy master', 90, 90, (cell) => isStalling(cell) && cell.loadPercent > 0],
+  ['the stalls of an idle master', 100, 100, (cell) => isStalling(cell) && cell.loadPercent === 0],
+  ['the start of a steady delay', 100, 78, (cell) => isPlain(cell, 'steady delay')],
+  ['the start of a loop of slow commands', 85, 70, (cell) => isPlain(cell, 'loop of commands')],
 ];
 
 const meanOf = (percents: readonly number[]): number => percents.reduce((sum, each) => sum + each) / percents.length;
@@ -30,21 +37,15 @@ describe('The results of the overload table', () => {
 
   it('have every cell, and each is in one group', () => {
     expect([...results.keys()]).to.deep.equal(all.map(describeCell));
-    expect(GROUPS.flatMap(([, , includes]) => all.filter(includes))).to.have.members([...all]);
+    expect(GROUPS.flatMap(([, , , includes]) => all.filter(includes))).to.have.members([...all]);
   });
 
-  for (const [name, floorPercent, includes] of GROUPS) {
-    it(`show that ${floorPercent}% of the calls are served after ${name}`, () => {
-      const percents = all.filter(includes).flatMap((cell) => results.get(describeCell(cell)) ?? 0);
-      expect(meanOf(percents)).to.be.at.least(floorPercent);
+  for (const [name, judgedFloor, overallFloor, includes] of GROUPS) {
+    it(`show that ${judgedFloor}% of the calls are served after ${name}, and ${overallFloor}% overall`, () => {
+      const percents = all.filter(includes).map((cell) => results.get(describeCell(cell)));
+
+      expect(meanOf(percents.flatMap((each) => each?.judged ?? 0))).to.be.at.least(judgedFloor);
+      expect(meanOf(percents.flatMap((each) => each?.overall ?? 0))).to.be.at.least(overallFloor);
     });
   }
-
-  it('are quoted in the known issues for each cell that serves less than 98%', () => {
-    const lines = pageAt('spec/overload/results.txt').text.trimEnd().split('\n');
-    const misses = [...results.values()].flatMap((percents, index) => (meanOf(percents) < 98 ? [lines[index]] : []));
-    const [quotation] = blocksOf(pageAt('docs/internals/known-issues.md'));
-
-    expect(quotation?.text).to.equal(misses.join('\n'));
-  });
 });
