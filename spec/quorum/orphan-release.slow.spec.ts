@@ -51,7 +51,7 @@ describe('An orphaned lock', () => {
     await until(() => areKeysGone('key'), 'no master has the lock');
     expect(await expiredOn(masters.slice(1)), 'the lock was deleted before it expired').to.eql(expired);
     for (const { port } of proxies.slice(1)) {
-      expect(details.getAsString('masters')).to.include(`127.0.0.1:${port}: late (no answer before the TTL expired)`);
+      expect(details.getAsString('masters')).to.include(`127.0.0.1:${port}: late (gave no answer`);
     }
     await lock.releaseLock('123', 'another key');
     expect(lock.getStatus().held).to.equal(0);

@@ -182,10 +182,10 @@ describe('The drop-in class beside redlock', () => {
 describe('The drop-in class deliberately differs from redlock', () => {
   const MIGRATING = readFileSync(join(__dirname, '../../docs/migrating.md'), 'utf8').split('\n');
 
-  /** @param row a passage of the row in `migrating.md` that describes the difference */
-  function itDiffers(title: string, row: string, test: () => Promise<void>): void {
+  /** @param passage the words in `migrating.md` that describe the difference */
+  function itDiffers(title: string, passage: string, test: () => Promise<void>): void {
     it(title, async () => {
-      expect(MIGRATING.filter((line) => line.startsWith('|') && line.includes(row))).to.have.lengthOf(1);
+      expect(MIGRATING.filter((line) => line.includes(passage))).to.have.lengthOf(1);
       await test();
     });
   }
@@ -221,7 +221,7 @@ describe('The drop-in class deliberately differs from redlock', () => {
     expect([before.outcome, after.outcome]).to.eql(['waits', 'gives up']);
   });
 
-  itDiffers('in waiting for a single server that hangs', 'even if it has a `commandTimeout`', async () => {
+  itDiffers('in waiting for a single server that hangs', 'despite its `commandTimeout`', async () => {
     outage = await onServers(1, 'pause', 'resume');
     const [before, after] = await beginBoth({ commandTimeout: 1_000 }, CALLS.acquire);
     await before.settled;
@@ -231,7 +231,7 @@ describe('The drop-in class deliberately differs from redlock', () => {
     expect([before.outcome, after.outcome]).to.eql(['gives up', 'succeeds']);
   });
 
-  itDiffers('in waiting for its first connection', 'The first call waits for `connect_timeout`', async () => {
+  itDiffers('in waiting for its first connection', 'the first call waits for `connect_timeout`', async () => {
     outage = await onServers(1, 'kill', 'start');
     await outage.begin();
     hosts = [new Host('redlock', outage.addresses, NO_QUEUE), new Host('this library', outage.addresses, NO_QUEUE)];
