@@ -2,11 +2,18 @@ import { campaign, type CancelSignal, oncePer, type SingleFlight, singleFlight }
 import type { Checker } from './checker/Checker';
 import { type Client, NODE_TIMEOUT_MS, OPEN_MS } from './Client';
 import type { Environment } from './environment/Environment';
-import { type Candidacy, type FlightRequest, LEADER_KEY, type PeriodicJob } from './schedule/Schedule';
+import {
+  type Candidacy,
+  type CriticalSection,
+  type FlightRequest,
+  LEADER_KEY,
+  type PeriodicJob,
+  SECTION_KEY,
+} from './schedule/Schedule';
 
 /**
- * Plays the application code that uses `oncePer`, `campaign` and `singleFlight`, and reports what its callbacks
- * experience to the checkers. Each method that takes a client must be called in that client's process.
+ * Plays the application code that uses `withLock`, `oncePer`, `campaign` and `singleFlight`, and reports what its
+ * callbacks experience to the checkers. Each method that takes a client must be called in that client's process.
  */
 export class RecipeCalls {
   readonly #candidates = new Set<Candidate>();
@@ -27,6 +34,16 @@ export class RecipeCalls {
     return [...this.#candidates].filter(({ client, isStopped }) => client.process.isAlive && !isStopped());
   }
 
+  runWithLock(client: Client, { ttlMs, timeoutMs, workMs }: CriticalSection): void {
+    const key = client.fullKey(SECTION_KEY);
+    const mutex = client.lock.mutex(client.application.keyHead + SECTION_KEY, { ttl: ttlMs, timeout: timeoutMs });
+    const work = ({ signal }: { readonly signal: CancelSignal }): Promise<void> =>
+      sleep(workMs, signal).finally(this.checker.exclusiveWork.onStart({ client, key, signal, kind: 'two holders' }));
+    client.call({ name: `withLock ${key}`, maxMs: timeoutMs + workMs + overheadMs(client) }, () =>
+      mutex.withLock(work),
+    );
+  }
+
   runOncePer(client: Client, job: PeriodicJob): void {
     const { periodMs, isRetried, ttlMs, workMs, isFailing } = job;
     const { exclusiveWork, periods, progress, skips } = this.checker;
@@ -43,7 +60,8 @@ export class RecipeCalls {
         observer.onStarted();
         // With `retry`, the job may have to wait for the masters again, to record its success.
         call.maxMs += workMs + (isRetried ? maxWaitMs : 0);
-        await sleep(workMs).finally(exclusiveWork.onStart({ client, key, signal, kind: 'repeated job' }));
+        const endWork = exclusiveWork.onStart({ client, key, signal, kind: 'repeated job', mustReadSignal: true });
+        await sleep(workMs).finally(endWork);
         if (isFailing) throw new CallbackError();
         observer.onFinished();
         return 'done';
@@ -107,7 +125,8 @@ export class RecipeCalls {
         endWait();
         // The timeout does not limit the call's own computation.
         call.maxMs += workMs;
-        await sleep(workMs).finally(exclusiveWork.onStart({ client, key, signal, kind: 'two computations' }));
+        const endWork = exclusiveWork.onStart({ client, key, signal, kind: 'two computations', mustReadSignal: true });
+        await sleep(workMs).finally(endWork);
         return this.#finishComputation(name, request);
       };
       const flight = { get: () => this.#read(name), compute, timeout: timeoutMs, signal: call.cancel.signal };

@@ -45,6 +45,7 @@ export class StepRunner {
       case 'acquire':
       case 'close':
         return this.#runClientAction(step);
+      case 'with-lock':
       case 'once-per':
       case 'campaign':
       case 'flight':
@@ -129,7 +130,8 @@ export class StepRunner {
     const { environment, recipes } = this.system;
     const client = this.#clientAt(step.client);
     environment.runIn(client.process, () => {
-      if (step.kind === 'once-per') recipes.runOncePer(client, step);
+      if (step.kind === 'with-lock') recipes.runWithLock(client, step);
+      else if (step.kind === 'once-per') recipes.runOncePer(client, step);
       else if (step.kind === 'campaign') recipes.runCampaign(client, step);
       else recipes.runFlight(client, step);
     });

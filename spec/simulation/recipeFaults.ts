@@ -70,6 +70,22 @@ export const RECIPE_FAULTS: readonly DeliberateFault[] = [
     },
   },
   {
+    name: 'a callback begins after its lock has been lost',
+    leadsTo: ['fired signal'],
+    steps: [
+      { afterMs: 0, kind: 'with-lock', client: 0, ttlMs: 1000, timeoutMs: 0, workMs: 1 },
+      ...cutOff(0, 5000).map((step, index) => (index === 0 ? later(100, step) : step)),
+    ],
+    inject: () => {
+      const withLock = methodOf(Locker.prototype, 'withLock') as WithLock;
+      const lossOf = (lease: Lease): Promise<unknown> =>
+        new Promise((resolve) => lease.signal.addEventListener('abort', resolve));
+      return replaceWithLock(function (work, options) {
+        return withLock.call(this, (lease) => lossOf(lease).then(() => work(lease)), options);
+      });
+    },
+  },
+  {
     name: 'a campaign does not try again after an outage',
     leadsTo: ['no leader'],
     steps: [campaign(0), later(100, campaign(1)), ...cutOff(0, 5000), ...cutOff(1, 5000)],

@@ -6,7 +6,8 @@ import type { ViolationKind, Violations } from './Violations';
 
 /**
  * Checks that one callback runs at a time for each key: one leader, one computation, or one run of a job. A callback
- * whose signal has fired does not count, because it has been told to stop.
+ * whose signal has fired does not count, because it has been told to stop. That holds only if it could hear the signal,
+ * so it must not begin with one that has already fired.
  */
 export class ExclusiveWorkChecker {
   readonly #running = new Set<Work>();
@@ -19,6 +20,10 @@ export class ExclusiveWorkChecker {
 
   /** Called in the process of a callback that starts. Returns the function to call when the callback ends. */
   onStart(work: Work): () => void {
+    // The library's own getter would fire a signal that is due, which a listener that is added first still hears.
+    const hasFired = Reflect.get(AbortSignal.prototype, 'aborted', work.signal);
+    if (hasFired && work.mustReadSignal !== true)
+      this.violations.add('fired signal', `${work.client.name} started on ${work.key} with a signal that had fired`);
     if (!work.signal.aborted) {
       for (const rival of this.#running) if (rival.key === work.key) this.#requireStopped(rival, work);
     }
@@ -40,6 +45,8 @@ export interface Work {
   /** The key on the masters. */
   readonly key: string;
   readonly signal: CancelSignal;
+  /** Whether the manual says that the signal may have fired already, and tells the callback to check it. */
+  readonly mustReadSignal?: boolean;
   /** The violation if two such callbacks run at once. */
   readonly kind: ViolationKind;
 }

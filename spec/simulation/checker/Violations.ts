@@ -58,6 +58,8 @@ export type ViolationKind =
   | 'repeated job'
   /** No host ran a job and none got an error, or a host with `retry` did not take over although no run had succeeded. */
   | 'skipped job'
+  /** A callback began with a signal that had already fired, so that its listener for `abort` would never run. */
+  | 'fired signal'
   /** Two processes lead at the same time. */
   | 'two leaders'
   /** Nobody became the leader although a candidate could reach a quorum, or a campaign ended by itself. */

@@ -91,12 +91,23 @@ export interface LeaseRequest {
   readonly heldMs: number | null;
 }
 
-/** A call of `oncePer`, `campaign` or `singleFlight`. A `cancel` step can end the last two. */
+/** A call of `withLock`, `oncePer`, `campaign` or `singleFlight`. A `cancel` step can end the last two. */
 export type RecipeCall = { readonly client: number } & (
+  | ({ readonly kind: 'with-lock' } & CriticalSection)
   | ({ readonly kind: 'once-per' } & PeriodicJob)
   | ({ readonly kind: 'campaign' } & Candidacy)
   | ({ readonly kind: 'flight' } & FlightRequest)
 );
+
+/** The key for which all calls of `withLock` compete. */
+export const SECTION_KEY = 'section';
+
+export interface CriticalSection {
+  readonly ttlMs: number;
+  readonly timeoutMs: number;
+  /** How long the callback works, unless its signal fires. */
+  readonly workMs: number;
+}
 
 /** Calls with the same `periodMs` and `isRetried` belong to the same job. */
 export interface PeriodicJob {

@@ -18,7 +18,7 @@ import {
 } from './steps';
 import { timers } from './timers';
 
-/** Schedules in which the clients use `oncePer`, `campaign` and `singleFlight` while faults occur. */
+/** Schedules in which the clients use `withLock`, `oncePer`, `campaign` and `singleFlight` while faults occur. */
 
 const ttlMs = fc.constantFrom(3000, 3000, 9000);
 
@@ -31,7 +31,21 @@ const oncePer = step('once-per', {
   isFailing: fc.constantFrom(false, false, true),
 });
 
-const campaign = step('campaign', { client, ttlMs, failsAfterMs: fc.constantFrom(null, null, null, 1500) });
+/** A grant that is delayed by a stall leaves little of the shortest one. */
+const leaderTtlMs = fc.constantFrom(1000, 3000, 3000, 9000);
+
+const campaign = step('campaign', {
+  client,
+  ttlMs: leaderTtlMs,
+  failsAfterMs: fc.constantFrom(null, null, null, 1500),
+});
+
+const withLock = step('with-lock', {
+  client,
+  ttlMs: fc.constantFrom(400, 1000, 3000),
+  timeoutMs: fc.constantFrom(0, 300, 3000),
+  workMs: fc.constantFrom(1, 50, 600, 4000),
+});
 
 const flight = fc
   .tuple(
@@ -66,6 +80,7 @@ const calls: readonly Weighted[] = [
   { weight: 4, arbitrary: tick },
   { weight: 2, arbitrary: oncePer },
   { weight: 1, arbitrary: campaign },
+  { weight: 2, arbitrary: withLock },
   { weight: 3, arbitrary: stampede },
   { weight: 3, arbitrary: flight },
   { weight: 1, arbitrary: step('cancel', { nth }) },
@@ -88,6 +103,11 @@ const tickDuringOutage = fc
     { ...job, periodMs: 4000, client: 1, afterMs },
   ]);
 
+/** All masters stall while a leader is elected, so that its grant comes late. */
+const electionDuringStall = fc
+  .tuple(campaign, fc.constantFrom(400, 700, 750, 900))
+  .map(([call, ms]) => [...[0, 1, 2, 3, 4].map((master) => ({ kind: 'hang', master, ms })), call]);
+
 const clientFaults: readonly Weighted[] = [
   ...processFaults,
   ...linkFaults,
@@ -97,6 +117,7 @@ const clientFaults: readonly Weighted[] = [
 
 const serverFaults: readonly Weighted[] = [
   ...masterFaults,
+  { weight: 2, arbitrary: electionDuringStall },
   { weight: 1, arbitrary: step('slow', { master, delayMs: fc.constantFrom(20, 100, 250), ms: fc.constant(4000) }) },
 ];
 

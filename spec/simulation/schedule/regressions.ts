@@ -341,6 +341,16 @@ export const REGRESSIONS: Readonly<Record<string, Schedule>> = {
       { afterMs: 1, kind: 'foreign-lock', master: 1, key: 'a', ms: 300 },
     ],
   },
+  'a leader whose grant came late began with a signal that had already fired': {
+    seed: 0,
+    masters: 1,
+    clients: 2,
+    latencyMs: 0.2,
+    steps: [
+      { afterMs: 1000, kind: 'hang', master: 0, ms: 750 },
+      { afterMs: 0, kind: 'campaign', client: 0, ttlMs: 1000, failsAfterMs: null },
+    ],
+  },
 };
 
 function fenced() {
