@@ -11,6 +11,7 @@ export const POPULAR_KEY = 'popular';
 export interface Job {
   readonly keys: readonly [string, ...string[]];
   readonly holdMs: number;
+  readonly ttlMs?: number;
   /** Makes the lock a semaphore. Only the callers that use `withLock` support this. */
   readonly permits?: number;
 }
@@ -27,13 +28,13 @@ export const CALLERS = {
   'the default wait': (connections) => withLockCaller(connections, {}),
   'a timeout of 5 s': (connections) => withLockCaller(connections, { timeout: 5_000 }),
   'single attempts': (connections) =>
-    facadeCaller(connections, {}, async (lock, { keys: [key], holdMs }) => {
-      if (await lock.tryAcquireLock(null, key, DEFAULT_TTL_MS)) await releaseAfter(holdMs, lock, key);
+    facadeCaller(connections, {}, async (lock, { keys: [key], holdMs, ttlMs = DEFAULT_TTL_MS }) => {
+      if (await lock.tryAcquireLock(null, key, ttlMs)) await releaseAfter(holdMs, lock, key);
       else if (key !== POPULAR_KEY) throw new Error('a free key was refused');
     }),
   '50 retries': (connections) =>
-    facadeCaller(connections, { retries: 50 }, async (lock, { keys: [key], holdMs }) => {
-      await lock.acquireLock(null, key, DEFAULT_TTL_MS);
+    facadeCaller(connections, { retries: 50 }, async (lock, { keys: [key], holdMs, ttlMs = DEFAULT_TTL_MS }) => {
+      await lock.acquireLock(null, key, ttlMs);
       await releaseAfter(holdMs, lock, key);
     }),
   'the drop-in class': dropInCaller,
@@ -56,9 +57,9 @@ function facadeCaller(
 }
 
 function withLockCaller(connections: Connections, options: { readonly timeout?: number }): Caller {
-  return facadeCaller(connections, {}, (lock, { keys, holdMs, permits }) => {
+  return facadeCaller(connections, {}, (lock, { keys, holdMs, permits, ttlMs = DEFAULT_TTL_MS }) => {
     const locker = permits === undefined ? lock.mutex(keys, options) : lock.semaphore(keys[0], permits, options);
-    return locker.withLock(() => work(holdMs));
+    return locker.withLock(() => work(holdMs), { ttl: ttlMs });
   });
 }
 
@@ -66,8 +67,8 @@ function dropInCaller(connections: Connections): Caller {
   const settings = { enableReadyCheck: false, disableClientInfo: true };
   const redlock = new Redlock(connections.map((each) => new Redis({ ...each, ...settings }).on('error', () => {})));
   return {
-    run: async ({ keys, holdMs }) => {
-      const lock = await redlock.acquire([...keys], DEFAULT_TTL_MS);
+    run: async ({ keys, holdMs, ttlMs = DEFAULT_TTL_MS }) => {
+      const lock = await redlock.acquire([...keys], ttlMs);
       await work(holdMs);
       await lock.release();
     },

@@ -8,6 +8,8 @@ export type FleetEvent =
   | { readonly kind: 'stop' | 'spike' | 'slow holder'; readonly ms: number }
   /** The only master stalls twice within 2 s, and then every 10 s. */
   | { readonly kind: 'repeated stall'; readonly ms: number }
+  /** Every reply is 800 ms late for this long. */
+  | { readonly kind: 'slow spell'; readonly ms: number }
   /** From now on, every reply is this late, or another client runs commands of this length in a loop. */
   | { readonly kind: 'steady delay' | 'loop of commands'; readonly ms: number };
 
@@ -25,6 +27,7 @@ export interface Cell {
     | 'a semaphore'
     | 'one distant master'
     | 'mostly renewals'
+    | 'a TTL of 2 s'
     | 'slow replies after each'
     | 'slow replies throughout';
 }
@@ -86,6 +89,15 @@ const LARGE_FLEET_CELLS: readonly Cell[] = [hang(3_000, 1), SPIKE].flatMap((even
   }),
 );
 
+/** Slow masters get less time for a short TTL than for a long one, so its attempts fail in another way. */
+const SHORT_TTL_CELLS: readonly Cell[] = [1, 3].flatMap((masters) =>
+  ([{ kind: 'slow spell', ms: 15_000 }, hang(2_000, masters)] as const).flatMap((event) =>
+    (['the default wait', 'single attempts'] as const).map((caller): Cell => {
+      return { masters, loadPercent: 40, event, caller, variant: 'a TTL of 2 s' };
+    }),
+  ),
+);
+
 /**
  * @param isWhole false gives each pair of situation and caller only one of the loads. The loads rotate, so that each
  *   situation and each caller still meets all of them
@@ -98,7 +110,8 @@ export function cells(isWhole: boolean): readonly Cell[] {
       ),
     ),
   );
-  return [...combinations, ...VARIANTS, ...IDLE_CELLS, BUSY_STALLING_CELL, ...SLOW_CELLS, ...LARGE_FLEET_CELLS];
+  const special = [...IDLE_CELLS, BUSY_STALLING_CELL, ...SLOW_CELLS, ...LARGE_FLEET_CELLS, ...SHORT_TTL_CELLS];
+  return [...combinations, ...VARIANTS, ...special];
 }
 
 /** How soon after the end of the event, or after the start of one that lasts, the calls must succeed again. */

@@ -123,6 +123,9 @@ function runEvent(cell: Cell, fleet: Fleet, offer: Offer): readonly Call[] {
       fleet.advance(500);
       fleet.call((caller) => caller.run({ keys: [POPULAR_KEY], holdMs: event.ms }));
       return offer(event.ms);
+    case 'slow spell':
+      for (const server of fleet.servers) server.slowness.begin(800, event.ms, 'disk');
+      return offer(event.ms);
     case 'steady delay':
       for (const server of fleet.servers) server.slowness.begin(event.ms, Infinity, 'disk');
       return [];
@@ -141,6 +144,7 @@ function loopCommands(fleet: Fleet, commandMs: number): void {
 function jobOf({ variant, event }: Cell, ownKey: string, random: Random): Job {
   if (variant === 'overlapping key lists') return { keys: [ownKey, POPULAR_KEY], holdMs: 2 };
   if (variant === 'ten contended keys') return { keys: [`accounts/${random.integer(1, 10)}`], holdMs: 10 };
+  if (variant === 'a TTL of 2 s') return { keys: [ownKey], holdMs: 0, ttlMs: 2_000 };
   if (variant === 'a semaphore') return { keys: ['pool'], holdMs: 10, permits: 10 };
   return { keys: [event.kind === 'slow holder' && random.chance(0.2) ? POPULAR_KEY : ownKey], holdMs: 0 };
 }

@@ -12,6 +12,10 @@ const isPlain = ({ event, variant }: Cell, ...kinds: readonly Cell['event']['kin
 
 const isStalling = ({ event }: Cell): boolean => event.kind === 'repeated stall';
 
+const hasShortTtl = ({ variant }: Cell): boolean => variant === 'a TTL of 2 s';
+
+const isUnusual = (cell: Cell): boolean => cell.variant !== undefined && cell.masters > 1 && !hasShortTtl(cell);
+
 /** The floors are percentages of the judged calls, and of all calls from the start of the event. */
 type Group = readonly [name: string, judgedFloor: number, overallFloor: number, includes: (cell: Cell) => boolean];
 
@@ -21,7 +25,8 @@ const GROUPS: readonly Group[] = [
   ['a spike', 95, 72, (cell) => isPlain(cell, 'spike')],
   ['a slow holder', 97, 95, (cell) => isPlain(cell, 'slow holder')],
   // One of these seven cells does not recover, so a second one that stops doing so takes the mean below 75.
-  ['an event with an unusual workload', 78, 58, ({ variant, masters }) => variant !== undefined && masters > 1],
+  ['an event with an unusual workload', 78, 58, isUnusual],
+  ['an event among locks with a short TTL', 99, 50, hasShortTtl],
   ['an event among 20 processes', 99, 82, ({ variant }) => variant === '20 processes'],
   ['the stalls of a busy master', 90, 90, (cell) => isStalling(cell) && cell.loadPercent > 0],
   ['the stalls of an idle master', 100, 100, (cell) => isStalling(cell) && cell.loadPercent === 0],
