@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { type SinonFakeTimers, useFakeTimers } from 'sinon';
+import { type SinonFakeTimers, spy, useFakeTimers } from 'sinon';
 import { SlowMasters } from '../../../lib/quorum/health/SlowMasters';
 
 const OPTIONS = { nodeTimeoutMs: 500, slowTimeoutMs: 2_000 };
@@ -14,16 +14,18 @@ describe('SlowMasters', () => {
   const master = { label: 'a', canVote: true };
   let clock: SinonFakeTimers;
   let warnings: string[];
+  const probe = spy();
   beforeEach(() => {
-    clock = useFakeTimers({ toFake: ['performance'] });
+    clock = useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
     warnings = [];
+    probe.resetHistory();
   });
   afterEach(() => clock.restore());
 
   /** @param others whether each of the other masters can vote. They all answer promptly */
   function after(replies: readonly Reply[], others: readonly boolean[] = [], quorum = 1): SlowMasters {
     const masters = [master, ...others.map((canVote) => ({ label: 'other', canVote }))];
-    const slowMasters = new SlowMasters(masters, quorum, OPTIONS, (message) => void warnings.push(message));
+    const slowMasters = new SlowMasters(masters, quorum, OPTIONS, (message) => void warnings.push(message), probe);
     for (const [sentMs, readMs, wasOverdue = readMs - sentMs > 500] of replies) {
       clock.tick(readMs - performance.now());
       slowMasters.onReply(master, readMs - sentMs, wasOverdue);
@@ -67,5 +69,24 @@ describe('SlowMasters', () => {
   it('quotes no prompt reply in a warning', () => {
     after([...SLOW, [1_200, 1_201]]);
     expect(warnings).to.have.length(1);
+  });
+
+  it('sends one probe for all the late replies of three minutes', () => {
+    after([...SLOW, [1_200, 1_800]]);
+    clock.tick(3_600_000);
+    expect(probe.callCount).to.equal(1);
+  });
+
+  it('sends no probe once the master is prompt again', () => {
+    after([...SLOW, [5_000, 5_001]]);
+    clock.runAll();
+    expect(probe.callCount).to.equal(0);
+  });
+
+  it('leaves no timer behind when it stops waiting, even if a late reply follows', () => {
+    const slowMasters = after(SLOW);
+    slowMasters.stopWaiting();
+    slowMasters.onReply(master, 600, true);
+    expect(clock.countTimers()).to.equal(0);
   });
 });

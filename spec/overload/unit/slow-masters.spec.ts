@@ -107,6 +107,25 @@ describe('A process whose masters keep answering later than node_timeout', () =>
     expect(hasKey(masters.at(0), 'key')).to.equal(false);
   });
 
+  it('learns while it is idle that its server is prompt again, and then replaces a dropped connection in time', async () => {
+    await openAndSlowDown(600);
+    await masters.advance(400_000);
+    setDelay(0);
+    await masters.advance(200_000);
+    stub(masters.at(0), 'receive').callThrough().onFirstCall().returns();
+
+    const { code, tookMs } = await outcomeOf(attempt(2_000));
+    expect(code).to.equal('done');
+    expect(tookMs).to.be.below(1_000);
+  });
+
+  it('still waits for its server after it has been idle for an hour, if that server is still slow', async () => {
+    await openAndSlowDown(600);
+    await masters.advance(3_600_000);
+
+    await expectOutcome(attempt(), 'done', 600);
+  });
+
   it('stops waiting for an attempt in flight when it closes', async () => {
     await openAndSlowDown(1_500);
     const call = attempt();
@@ -147,6 +166,12 @@ describe('A process whose masters keep answering later than node_timeout', () =>
     await expectOutcome(attempt(3_000), 'done', 900);
   });
 
+  it('does not repeat such a round at once, because that would double the load on busy masters', async () => {
+    await openAndSlowDown(900);
+
+    await expectOutcome(attempt(1_800), 'NO_QUORUM', 590);
+  });
+
   it('grants a short lock if its reply comes within node_timeout after all', async () => {
     await openAndSlowDown(900);
     setDelay(450);
@@ -167,14 +192,14 @@ describe('A process whose masters keep answering later than node_timeout', () =>
     expect(await older).to.equal('NO_QUORUM');
   });
 
-  it('does not repeat such a round for a call that has been aborted', async () => {
+  it('does not repeat a round that outlasts the TTL for a call that has been aborted', async () => {
     await openAndSlowDown(900);
     const controller = new AbortController();
-    const call = lock.mutex('key', { ttl: 1_800, signal: controller.signal }).acquire();
+    const call = lock.mutex('key', { ttl: 400, signal: controller.signal }).acquire();
     await masters.advance(10);
     controller.abort(new Error('aborted'));
 
-    await expectOutcome(call, 'aborted', 590);
+    await expectOutcome(call, 'aborted', 390);
   });
 
   it('reports a lock as held behind a local holder, but not behind an attempt that has outlasted node_timeout', async () => {
