@@ -96,8 +96,8 @@ export function repairCall(keys: readonly string[], token: string, ttlMs: number
   return { script: REPAIR, keys, args: [token, ttlMs], proof: '' };
 }
 
-export function deleteOrphanCall(keys: readonly string[], token: string): ScriptCall {
-  return { script: DELETE_ORPHAN, keys, args: [token], proof: '' };
+export function deleteOrphanCall(keys: readonly string[], token: string, keepMs?: number): ScriptCall {
+  return { script: DELETE_ORPHAN, keys, args: keepMs === undefined ? [token] : [token, keepMs], proof: '' };
 }
 
 export function probeWritesCall(key: string): ScriptCall {

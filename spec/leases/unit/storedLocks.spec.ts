@@ -1,5 +1,8 @@
 import { expect } from 'chai';
+import { spy, stub } from 'sinon';
 import type { Lease, RedisLock } from '../../../lib';
+import { MasterError } from '../../../lib/master/errors';
+import type { Master } from '../../../lib/master/Master';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import { GUARD_MS, hasKey, setHighestFencingToken, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';
 
@@ -56,6 +59,101 @@ describe('The lock of a lease on the masters', () => {
     await masters.advance(0.995 * GUARD_MS);
 
     expect(holders().slice(0, 2)).to.eql([true, true]);
+  });
+
+  it('is shortened to its keepFor on a master that has missed that, and not removed early', async () => {
+    const lease = await hold();
+    c.crash();
+    await masters.run(lease.release({ keepFor: GUARD_MS / 2 }));
+    c.start('kept');
+    await masters.advance(0.498 * GUARD_MS);
+    expect(holders()[2]).to.equal(true);
+    await masters.advance(0.02 * GUARD_MS);
+    expect(holders()).to.eql([false, false, false]);
+  });
+
+  it('ends with its keepFor on a hung master that runs the acquire late', async () => {
+    c.hang(GUARD_MS / 2);
+    const lease = await masters.run(lock.acquireLease(null, 'key', GUARD_MS, { autoRenew: false }));
+    await masters.run(lease.release({ keepFor: GUARD_MS }));
+    await masters.advance(0.9 * GUARD_MS);
+    expect(holders()).to.eql([true, true, true]);
+    await masters.advance(0.12 * GUARD_MS);
+    expect(holders()).to.eql([false, false, false]);
+  });
+
+  it('ends with its keepFor on a hung master that runs the extension late', async () => {
+    const lease = await hold();
+    c.hang(GUARD_MS / 2);
+    await masters.run(lease.release({ keepFor: GUARD_MS }));
+    await masters.advance(1.02 * GUARD_MS);
+
+    expect(holders()).to.eql([false, false, false]);
+  });
+
+  it('ends with its keepFor on a hung master, however many other locks are kept', async () => {
+    const keys = Array.from({ length: 100 }, (_, index) => `job ${index}`);
+    c.hang(GUARD_MS / 2);
+    const keep = async (key: string): Promise<unknown> =>
+      (await lock.mutex(key, { ttl: GUARD_MS }).acquire()).release({ keepFor: GUARD_MS });
+    await masters.run(Promise.all(keys.map(keep)));
+    await masters.advance(1.05 * GUARD_MS);
+
+    expect(keys.filter((key) => hasKey(c, key))).to.eql([]);
+  });
+
+  it('is shortened again if a server with the old TTL takes over just after the keepFor was confirmed', async () => {
+    const lease = await hold();
+    const token = c.keyspace.get('key')?.value as string;
+    await masters.run(lease.release({ keepFor: GUARD_MS / 2 }));
+    await masters.advance(100);
+    c.crash();
+    c.keyspace.set('key', token, Date.now() + GUARD_MS);
+    c.start('kept');
+    await masters.advance(0.52 * GUARD_MS);
+
+    expect(holders()).to.eql([false, false, false]);
+  });
+
+  for (const [keepFor, isTracked] of [
+    [GUARD_MS, false],
+    [GUARD_MS / 2, true],
+  ] as const) {
+    const name = isTracked ? 'is remembered' : 'costs nothing';
+    it(`${name} for a master that was away throughout, with a keepFor of ${keepFor / GUARD_MS} TTLs`, async () => {
+      c.crash();
+      await masters.advance(SETTLING_MS);
+      const mutex = lock.mutex('key', { ttl: GUARD_MS });
+      const absent = (await mutex.session({})).masterSet.masters[2] as Master;
+      const addOrphan = spy(absent, 'addOrphan');
+      await masters.run((await masters.run(mutex.acquire())).release({ keepFor }));
+      await masters.advance(100);
+
+      expect(addOrphan.called).to.equal(isTracked);
+    });
+  }
+
+  it('counts as a possible copy, which gives way at the limit on memory, on a master that denies its key', async () => {
+    const mutex = lock.mutex('key', { ttl: GUARD_MS });
+    const rejecting = (await mutex.session({})).masterSet.masters[2] as Master;
+    stub(rejecting, 'run').rejects(new MasterError('m2', 'no-permission', 'denied', { replyCode: 'NOPERM' }));
+    const addOrphan = spy(rejecting, 'addOrphan');
+    const lease = await masters.run(mutex.acquire());
+    await masters.run(lease.release({ keepFor: GUARD_MS / 2 }));
+    await masters.advance(100);
+
+    expect(addOrphan.firstCall.args[0].isCopy).to.equal(true);
+  });
+
+  it("does not pass for this process's leftover while it is kept, so that a job is not reported as undecided", async () => {
+    const lease = await hold();
+    c.crash();
+    await masters.run(lease.release({ keepFor: GUARD_MS / 2 }));
+    await masters.advance(100);
+    const absent = (await lock.mutex('key').session({})).masterSet.masters[2] as Master;
+    expect(absent.orphansOn(['key'])).to.have.length(0);
+    await masters.advance(0.51 * GUARD_MS);
+    expect(absent.orphansOn(['key'])).to.have.length(1);
   });
 
   it('is not deleted as an orphan while it is held, although the reply to its acquire was lost', async () => {

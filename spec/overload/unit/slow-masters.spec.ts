@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import type { ApplicationException } from 'pip-services4-commons-node';
 import { spy, stub } from 'sinon';
 import { campaign, type RedisLock } from '../../../lib';
 import { GUARD_MS, hasKey, useVirtualMasters } from '../../support/virtualMasters';
@@ -170,6 +171,17 @@ describe('A process whose masters keep answering later than node_timeout', () =>
     await openAndSlowDown(900);
 
     await expectOutcome(attempt(1_800), 'NO_QUORUM', 590);
+  });
+
+  it('does not blame the master that has granted a short lock in time', async () => {
+    await openAndSlowDown(900, {}, 3);
+    masters.at(0).slowness.end();
+    const error = await masters.run(attempt(1_800).catch((reason: unknown) => reason));
+
+    const [prompt, ...slow] = (error as ApplicationException).details.getAsString('masters').split('; ');
+    expect(prompt).not.to.include('timeout');
+    for (const entry of slow) expect(entry).to.include('timeout');
+    expect(slow).to.have.length(2);
   });
 
   it('grants a short lock if its reply comes within node_timeout after all', async () => {

@@ -24,11 +24,6 @@ local function removeToken(key, ourTokens)
   end
 
   include('writeHolders')
-  if not pcall(writeHolders, key, others) then
-    -- A master that has reached maxmemory rejects SET only if the script has not written yet. This PEXPIRE changes
-    -- nothing, but counts as a write. It is not sent first, because the ACL user may lack the permission.
-    redis.pcall('pexpire', key, string.format('%.0f', math.max(1, redis.call('pttl', key))))
-    writeHolders(key, others)
-  end
+  rewriteHolders(key, others)
   return true, false
 end

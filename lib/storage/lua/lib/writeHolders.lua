@@ -24,3 +24,12 @@ local function writeHolders(key, others, token, expiryMs)
   end
   return redis.call('set', key, value, 'PX', ttlMs)
 end
+
+-- The same for removing or shortening a holder. That needs no more memory, so it must work on a full master too.
+local function rewriteHolders(key, others, token, expiryMs)
+  if pcall(writeHolders, key, others, token, expiryMs) then return end
+  -- A master that has reached maxmemory rejects SET only if the script has not written yet. This PEXPIRE changes
+  -- nothing, but counts as a write. It is not sent first, because the ACL user may lack the permission.
+  redis.pcall('pexpire', key, string.format('%.0f', math.max(1, redis.call('pttl', key))))
+  writeHolders(key, others, token, expiryMs)
+end
