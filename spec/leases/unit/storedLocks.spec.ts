@@ -102,15 +102,47 @@ describe('The lock of a lease on the masters', () => {
     expect(keys.filter((key) => hasKey(c, key))).to.eql([]);
   });
 
-  it('is shortened again if a server with the old TTL takes over just after the keepFor was confirmed', async () => {
-    const lease = await hold();
-    const token = c.keyspace.get('key')?.value as string;
-    await masters.run(lease.release({ keepFor: GUARD_MS / 2 }));
-    await masters.advance(100);
+  for (const isMissed of [true, false]) {
+    const outcome = isMissed
+      ? 'is shortened again if another master has missed its keepFor'
+      : 'is not repeated otherwise';
+    it(`${outcome}, when a server with the old TTL takes over just after confirming it`, async () => {
+      const lease = await hold();
+      const token = c.keyspace.get('key')?.value as string;
+      if (isMissed) masters.delayReplies(a, 1_000);
+      await masters.run(lease.release({ keepFor: GUARD_MS / 2 }));
+      await masters.advance(1_000);
+      c.crash();
+      c.keyspace.set('key', token, Date.now() + GUARD_MS);
+      c.start('kept');
+      await masters.advance(0.43 * GUARD_MS);
+
+      // If every keepFor were remembered, they would push the real releases out of the list of recent ones.
+      expect(holders()).to.eql([false, false, !isMissed]);
+    });
+  }
+
+  it('ends with its keepFor on a hung master that has the lock only from a recovery', async () => {
     c.crash();
-    c.keyspace.set('key', token, Date.now() + GUARD_MS);
-    c.start('kept');
-    await masters.advance(0.52 * GUARD_MS);
+    await masters.advance(SETTLING_MS);
+    const lease = await masters.run(lock.acquireLease(null, 'key', GUARD_MS, { autoRenew: false }));
+    c.start('lost');
+    await masters.advanceUntil(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), GUARD_MS / 2);
+    expect(holders()).to.eql([true, true, true]);
+    c.hang(GUARD_MS / 4);
+    await masters.run(lease.release({ keepFor: GUARD_MS }));
+    await masters.advance(1.02 * GUARD_MS);
+
+    expect(holders()).to.eql([false, false, false]);
+  });
+
+  it('ends with its keepFor on a master that has hung since a renewal, and never got the keepFor', async () => {
+    const lease = await hold();
+    c.hang(GUARD_MS / 2);
+    await masters.run(lease.extend(GUARD_MS));
+    await masters.advance(SETTLING_MS);
+    await masters.run(lease.release({ keepFor: GUARD_MS }));
+    await masters.advance(1.02 * GUARD_MS);
 
     expect(holders()).to.eql([false, false, false]);
   });
