@@ -78,6 +78,18 @@ describe("A node's reply about its cluster", () => {
     expect(range?.replicas.map(({ address }) => address.host)).to.eql(['c']);
   });
 
+  it('gives the IP address of a node without a host name, or else the host of the reporting node', () => {
+    const nodes = [
+      ['?', PORT, 'a', ['ip', '10.0.0.2']],
+      ['?', PORT, 'b', ['ip', '']],
+      ['?', PORT],
+      [null, PORT, 'c', ['ip', '10.0.0.3']],
+    ];
+    const hosts = nodes.map((node) => slotsIn([[0, 1, node]])[0]?.primary.address.host);
+
+    expect(hosts).to.eql(['10.0.0.2', 'node', 'node', 'node']);
+  });
+
   it('has the lowest epoch where it gives none', () => {
     expect([slotsIn([[0, 1, ['a', PORT]]])[0]?.epoch, parseClusterNodes('node:1', 'id')[0]?.epoch]).to.eql([0, 0]);
   });
