@@ -58,7 +58,7 @@ describe('A large configuration file', () => {
     masters?: number,
   ])[] = [
     ['a list of connections', 4_990, (n) => ({ connections: numbered(n, 'redis://h') })],
-    ['a string of connections', 50_000, (n) => ({ connections: numbered(n, 'redis://h').join() })],
+    ['a string of connections', 4_990, (n) => ({ connections: numbered(n, 'redis://h').join() })],
     [
       'a cluster URI with many nodes',
       130_000,
@@ -73,6 +73,14 @@ describe('A large configuration file', () => {
         expect(await resolveMasters(null, parseFile(JSON.stringify(settings(n))), null)).to.have.length(masters ?? n);
       }));
   }
+});
+
+describe('Thousands of URIs', () => {
+  it('are rejected in a string as they are in a list', async () => {
+    const uris = numbered(15_000, 'redis://h');
+    const { code, message } = await configErrorOf(() => parseConfig({ connections: uris }));
+    expect(await configErrorOf(() => parseConfig({ connections: uris.join() }))).to.include({ code, message });
+  });
 });
 
 describe('A configuration whose redisOptions contain themselves', () => {
