@@ -151,6 +151,44 @@ describe('The command line', () => {
     });
   }
 
+  const LOCK = '- descriptor: a:lock:redlock:default:1.0\n  connection: redis://a\n';
+  const CACHE = '- descriptor: a:cache:redis:default:1.0\n';
+  const [IF, END] = ['# {{#if A}}\n', '# {{/if}}\n'];
+  for (const [title, text] of Object.entries({
+    'a setting': `${LOCK}  options:\n${IF}    key_prefix: a\n${END}`,
+    'a setting, after another on its line': `${LOCK}  options: # {{^A}}\n    key_prefix: a # {{/A}}\n`,
+    'an entry of a list': `connections:\n  - redis://a\n${IF}  - redis://b\n${END}`,
+    'the first setting': `${IF}options: { key_prefix: a }\n${END}connection: redis://a\n`,
+    'a setting that the lock takes from another component': `${CACHE}  options: &o\n${IF}    key_prefix: a\n${END}${LOCK}  options: { <<: *o }\n`,
+    'an alias': `${CACHE}  uri: &b redis://b\n${LOCK}  connections:\n    - redis://a\n${IF}    - *b\n${END}`,
+  })) {
+    it(`rejects a configuration file with a template section in comments around ${title}`, () => {
+      expect(() => readConfig(text)).to.throw(UsageError, '{{#if}}');
+    });
+  }
+
+  for (const [title, text] of Object.entries({
+    'the whole lock': `${CACHE}${IF}${LOCK}${END}`,
+    'another component': `${IF}${CACHE}${END}${LOCK}${IF}${CACHE}${END}`,
+    'a setting of another component': `${CACHE}${IF}  a: 1\n${END}${LOCK}`,
+    'other comments': LOCK.replace('\n', `\n${IF}# options: { key_prefix: a }\n${END}`),
+  })) {
+    it(`accepts a configuration file with a template section in comments around ${title}`, () => {
+      expect(readConfig(text)).to.have.all.keys('descriptor', 'connection');
+    });
+  }
+
+  it('rejects an unquoted key prefix that a container reads as a date or a number', () => {
+    const read = (prefix: string): unknown => readConfig(`options:\n  key_prefix: ${prefix}\n`);
+    for (const prefix of ['2026-01-31', '2026-1-31 10:00:00', '0b11', '-0x1f', '2026_01']) {
+      expect(() => read(prefix), prefix).to.throw(UsageError, 'key_prefix');
+      for (const text of [`"${prefix}"`, `!!str ${prefix}`])
+        expect(read(text)).to.eql({ options: { key_prefix: prefix } });
+    }
+    for (const prefix of ['2026-01-31-', '2026-01', '2026_', 'v1_2'])
+      expect(read(prefix)).to.eql({ options: { key_prefix: prefix } });
+  });
+
   it('accepts digit strings that YAML preserves, and numbers in any notation', () => {
     const text = 'connection:\n  port: 06379\n  password: 123456\n  username: pa$word\noptions: { ttl: 1e4 }\n';
     expect(readConfig(text)).to.eql({
