@@ -16,7 +16,7 @@ interface NodeRedis extends RedisClient, NodeJS.EventEmitter {
 
 interface Package {
   createClient(options: object): NodeRedis;
-  readonly default: new (url: string) => Redis;
+  readonly default: new (url: string, options?: object) => Redis;
 }
 
 // eslint-disable-next-line @typescript-eslint/no-require-imports
@@ -60,6 +60,13 @@ describe('A client that has selected another database', () => {
     await client.connect();
     return client;
   }
+
+  it('locks in database 0, without a warning, if its db is NaN', async () => {
+    const client = new (load('ioredis').default)(url, { db: NaN, lazyConnect: true });
+
+    expect(await databasesUsedBy(client)).to.deep.equal(['db0']);
+    expect(warnings).to.deep.equal([]);
+  });
 
   for (const name of ['ioredis', 'ioredis5', 'ioredis4', 'iovalkey']) {
     it(`locks in that database with ${name}, even while the client reconnects`, async () => {

@@ -50,6 +50,16 @@ for (const [sources, acceptedAs] of [
       await untilAccepted();
     });
 
+    it('ask the provider that discovery has moved them to', async () => {
+      const credentials = credentialsWith('new');
+      const reloadCredentials = async () => ({ credentials, sentinelCredentials: credentials });
+      watcher = new TopologyWatcher(endpointWith('old'), LONG, () => {});
+      expect(await failureOfLocate()).to.equal('wrong-password');
+      watcher.updateEndpoint({ ...endpointWith('old'), reloadCredentials });
+
+      await untilAccepted();
+    });
+
     it('ask its provider for a new one', async () => {
       const credentials = credentialsWith('new');
       const reloadCredentials = async () => ({ credentials, sentinelCredentials: credentials });

@@ -64,7 +64,7 @@ describe('The TLS settings in the socket section of node-redis', () => {
       const config = parseConfig(connection);
       const [endpoint] = await resolveMasters(null, config, null);
 
-      expect(endpoint?.tls).to.include({ rejectUnauthorized: true, servername: null });
+      expect(endpoint?.tls).to.include({ rejectUnauthorized: null, servername: null });
       expect(config.warnings.join()).to.include(`socket.${Object.keys(connection.socket).join()} `);
     }
   });

@@ -47,7 +47,8 @@ export async function selectedDatabase(
   // For ioredis and iovalkey, the settings already reflect SELECT. A cluster has only database 0, and a Sentinel
   // client of `redis` returns each pooled connection to the configured database.
   const configured = readClientSettings(client, path).db ?? null;
-  const fallback = Number(configured ?? 0);
+  // `Number(process.env.UNSET)` is NaN, with which a client stays in database 0.
+  const fallback = Number(configured) || 0;
   if (isCluster(client) || isSentinelClient(client)) return { db: fallback, warning: null };
   let db: number;
   try {

@@ -215,7 +215,7 @@ export async function loadTls(material: Section): Promise<TlsSettings> {
   const secureContext = withTlsError(path, 'was rejected by OpenSSL', CHECK_PEM, () =>
     createSecureContext({ ...(ca.length > 0 && { ca }), ...(key !== undefined && { cert, key, passphrase }) }),
   );
-  const rejectUnauthorized = verifiesCertificates(material);
+  const rejectUnauthorized = VERIFICATION_KEYS.some((key) => material.has(key)) ? verifiesCertificates(material) : null;
   const reload = async (): Promise<TlsSettings> =>
     JSON.stringify(await readAll()) === JSON.stringify(texts) ? settings : loadTls(material);
   const fixed = { secureContext, servername: material.text('servername'), rejectUnauthorized };

@@ -27,7 +27,7 @@ const [WEAK_CERT, WEAK_KEY] = [fileOf('weak.crt'), fileOf('weak.key')];
 const RSA_KEY = String(
   generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey.export({ type: 'pkcs1', format: 'pem' }),
 );
-const NONE = { servername: null, rejectUnauthorized: true };
+const NONE = { servername: null, rejectUnauthorized: null };
 
 /** This spy is created in `before`, because other specs in the same process restore all spies. */
 let createSecureContext: SinonSpy<Parameters<typeof tls.createSecureContext>, tls.SecureContext>;
@@ -172,7 +172,7 @@ describe('The TLS settings in a configuration', () => {
       const connection = { host: 'a', tls: { [key]: false } };
       expect(await tlsOf(connection)).to.deep.equal({ ...NONE, rejectUnauthorized: false });
       expect(parseConfig({ connection }).warnings).to.deep.equal([warningFor('connection.tls')]);
-      expect(await tlsOf({ host: 'a', tls: { [key]: true } })).to.deep.equal(NONE);
+      expect(await tlsOf({ host: 'a', tls: { [key]: true } })).to.deep.equal({ ...NONE, rejectUnauthorized: true });
     }
     const { warnings } = parseConfig({ connections: { x: { discovery_key: 'k', ssl: { rejectUnauthorized: 'no' } } } });
     expect(warnings).to.deep.equal([warningFor('connections.x.ssl')]);
