@@ -42,17 +42,26 @@ export async function openSession(request: OpenRequest): Promise<Session> {
   const warn = (message: string | null): void => {
     if (message !== null) observer.emit({ kind: 'warning', context, message });
   };
+  // The masters are resolved again at every poll of an outage, which must not repeat the warnings about settings.
+  const warned = new Set<string>();
+  const warnOnce = (message: string): void => warn(warned.size < warned.add(message).size ? message : null);
   for (const message of config.warnings) warn(message);
   gauges.begin(observer);
   try {
     // Reading a certificate from a file system that hangs cannot be cancelled, so the signal only ends the wait for it.
-    const resolving = resolveMasters(context, config, references, signal, warn);
+    const resolving = resolveMasters(context, config, references, signal, warnOnce, warn);
     const endpoints = await withTimeout(resolving, Infinity, signal, Error);
     warn(memoryWarning(endpoints));
     // Discovery may give other results later, so those connections are resolved again.
     const mayChange = config.connections.some(({ endpoint }) => endpoint === null);
-    // That happens at every poll of an outage, so it must not repeat the warnings about settings.
-    const resolveAgain = (ended: AbortSignal) => resolveMasters(context, config, references, ended, () => {}, warn);
+    // So are those of injected clients, which would only add that they cannot be queried during the outage.
+    const warnAgain = config.connections.some(({ section }) => section.has('discovery_key')) ? warnOnce : () => {};
+    const resolveAgain = (ended: AbortSignal) =>
+      resolveMasters(context, config, references, ended, warnAgain, warn).catch((error: unknown) => {
+        if (isException(error) && ['BAD_CONNECTION', 'DUPLICATE_MASTER'].includes(error.code))
+          warnAgain(`The lock cannot follow discovery, and keeps its current masters: ${error.message}`);
+        throw error;
+      });
     const resolve = mayChange ? resolveAgain : null;
     const size = quorumSize(config.options, endpoints.length);
     const masterSet = new MasterSet(endpoints, size, config.options, observer, resolve, request.isOnlyLooking);

@@ -17,7 +17,7 @@ import { authKeyOf, CREDENTIAL_KEYS } from '../credentials';
 import { KNOWN_OPTIONS, SAFETY_DEFAULTS } from '../LockOptions';
 import { addressOf } from '../MasterEndpoint';
 import { DEFAULT_PORT } from '../uri/redisUri';
-import { type Section, wordsOf } from '../Section';
+import { Section, wordsOf } from '../Section';
 import {
   closestKey,
   describeUnknownKey,
@@ -78,7 +78,25 @@ export function checkUnreadSettings(
   ];
   rejectTlsOutsideConnections(root, connections);
   for (const part of parts) rejectUnsafeSettings(part);
-  return [...parts.flatMap(unreadKeyWarnings), ...connections.flatMap(overriddenByUriWarnings)];
+  return [...parts.flatMap(unreadKeyWarnings), ...connections.flatMap((own) => overriddenByUriWarnings(own))];
+}
+
+/** Applies the rule to a `result` of discovery. It only warns, because running processes may be using that result. */
+export function discoveredSettingWarnings(connection: ConnectionConfig, result: Section): readonly string[] {
+  const warnings = result.keys().flatMap((key) => {
+    const values = new Map([[key, result.raw(key) ?? '']]).set('db', String(inUse(connection).db));
+    const part = { section: new Section(result.path, values), known: CONNECTION_KEYS, connections: [connection] };
+    try {
+      rejectUnsafeSettings(part);
+    } catch (error) {
+      return [(error as Error).message];
+    }
+    // A registry has metadata of its own, such as `zone`, which the user of the lock cannot remove.
+    const resemblesLogin = closestKey(key.replace(/^credential\./, ''), CREDENTIAL_KEYS) !== null;
+    const isForRedis = resemblesLogin || resemblesPlace(key) || requestsTls(result, key) || clientOnlyNameOf(key);
+    return isForRedis ? unreadKeyWarnings(part) : [];
+  });
+  return [...warnings, ...overriddenByUriWarnings(connection, result)];
 }
 
 const resemblesPlace = (key: string): boolean => wordsOf(key).some((word) => PLACE_WORD.test(word));
@@ -93,7 +111,7 @@ function inUse({ endpoint, client, tls }: ConnectionConfig): { db: number | null
     };
   const own = readClientSettings(client.unwrap(), '');
   const hasTls = Boolean(own.tls && (!own.sentinels || own.enableTLSForSentinelMode));
-  return { db: Number(own.db ?? 0), port: Number(own.port), tls: hasTls };
+  return { db: Number(own.db) || 0, port: Number(own.port), tls: hasTls };
 }
 
 /** Whether a connection setting is in effect after all, because every connection is a client that has the same one. */
@@ -208,9 +226,9 @@ function describeUnreadKey({ section, known, connections }: Part, name: string):
   return `${printable(section.fullKey(name))} is ignored. ${PASS_THE_CLIENT}`;
 }
 
-function overriddenByUriWarnings(connection: ConnectionConfig): readonly string[] {
-  const { section, endpoint } = connection;
-  if (!section.has('uri') && !section.has('url')) return [];
+function overriddenByUriWarnings(connection: ConnectionConfig, section = connection.section): readonly string[] {
+  const { endpoint } = connection;
+  if (!connection.section.has('uri') && !connection.section.has('url')) return [];
   const isOtherDatabase = endpoint !== null && Number(section.text('db')) !== endpoint.db;
   return ['host', 'ip', 'port', ...(isOtherDatabase ? ['db'] : [])]
     .filter((key) => section.has(key))
@@ -225,7 +243,9 @@ function withPlace(message: string, connections: readonly ConnectionConfig[]): s
     if (client !== undefined) return `in database ${inUse(connection).db} of the client in ${section.path}`;
     if (endpoint === null) return `on the servers that discovery lists for ${section.displayName}`;
     const { target, db } = endpoint;
-    return target.kind === 'slot' ? 'in the cluster' : `in database ${db} of ${addressOf(target)}`;
+    // Without the address, the results of discovery that have the same mistake share one warning.
+    const server = section.has('discovery_key') ? 'the discovered server' : addressOf(target);
+    return target.kind === 'slot' ? 'in the cluster' : `in database ${db} of ${server}`;
   });
   if (connections.length > MAX_LISTED) places.push('on further masters');
   return `${message}${message.endsWith('?') ? '' : '.'} The locks are ${printable(places.join(', and '))}`;

@@ -21,12 +21,15 @@ class Discovery {
 
 const connection = (...tuples: unknown[]): ConfigParams => ConfigParams.fromTuples(...tuples);
 
+let warnings: string[] = [];
+
 const resolve = (source: ConfigSource, ...discoveries: Discovery[]): Promise<readonly MasterEndpoint[]> => {
   const tuples = discoveries.flatMap((discovery, index) => [
     new Descriptor('app', 'discovery', 'memory', `d${index}`, '1.0'),
     discovery,
   ]);
-  return resolveMasters('123', parseConfig(source), new References(tuples));
+  warnings = [];
+  return resolveMasters('123', parseConfig(source), new References(tuples), null, (text) => warnings.push(text));
 };
 
 const namesAndAddresses = async (source: ConfigSource, ...discoveries: Discovery[]): Promise<string[]> =>
@@ -164,6 +167,48 @@ describe('Discovery', () => {
     );
     expect(error.code).to.equal('DUPLICATE_MASTER');
     expect(error.details.getAsString('connections')).to.equal('x.1, y');
+  });
+
+  it('counts equal results once, and warns because a master may be missing', async () => {
+    const source = { connection: { discovery_key: 'k' } };
+    const one = new Discovery({ k: [connection('host', 'a', 'password', 'p'), connection('host', 'b')] });
+    const other = new Discovery({ k: [connection('uri', 'redis://:p@a'), connection('host', 'B', 'zone', 'x')] });
+    expect(await namesAndAddresses(source, one, other)).to.eql(['connection.0 a:6379', 'connection.1 b:6379']);
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.match(/4 .*connection.* 2/);
+
+    await resolve(source, one);
+    expect(warnings).to.eql([]);
+  });
+
+  const rivals: [title: string, first: object, second: object, code: string][] = [
+    ['databases', { host: 'a' }, { host: 'a', db: 1 }, 'DUPLICATE_MASTER'],
+    ['passwords', { uri: 'redis://:one@a' }, { uri: 'redis://:two@a' }, 'DUPLICATE_MASTER'],
+    ['TLS settings', { host: 'a' }, { host: 'a', tls: true }, 'DUPLICATE_MASTER'],
+    ['clusters', { cluster: 'a' }, { cluster: 'b' }, 'BAD_CONNECTION'],
+  ];
+  for (const [title, first, second, code] of rivals) {
+    it(`does not choose between two results with different ${title}`, async () => {
+      const discovery = new Discovery({ k: [first, second].map((result) => ConfigParams.fromValue(result)) });
+      expect((await configErrorOf(() => resolve({ discovery_key: 'k' }, discovery))).code).to.equal(code);
+    });
+  }
+
+  it('gives the same warning for all results with the same mistake', async () => {
+    const found = ['a', 'b'].map((host) => connection('host', host, 'tls.cafile', 'ca.pem'));
+    await resolve({ discovery_key: 'k' }, new Discovery({ k: found }));
+    expect(new Set(warnings).size).to.equal(1);
+    expect(warnings[0]).to.include('tls.cafile');
+
+    const withDatabase = ['a', 'b'].map((host) => connection('host', host, 'database', 2));
+    await resolve({ discovery_key: 'k' }, new Discovery({ k: withDatabase }));
+    expect(new Set(warnings).size).to.equal(1);
+  });
+
+  it('overrides the settings beside its key without a warning', async () => {
+    const discovery = new Discovery({ k: [connection('uri', 'redis://a:7/1')] });
+    await resolve({ connection: { discovery_key: 'k', port: 1, database: 2 } }, discovery);
+    expect(warnings).to.eql([]);
   });
 
   it('has its errors rethrown unchanged', async () => {
