@@ -1,9 +1,11 @@
 import { once } from 'node:events';
 import { expect } from 'chai';
 import type { Redis } from 'ioredis';
+import { stub } from 'sinon';
 import { type RedisClient, RedisLock } from '../../lib';
 import { RedisServer } from '../support/RedisServer';
 import { collectWarnings, GENEROUS_TIMEOUTS } from '../support/locks';
+import { until } from '../support/until';
 
 /** The members of the `redis` clients that these specs use. The types of the versions are incompatible. */
 interface NodeRedis extends RedisClient, NodeJS.EventEmitter {
@@ -60,6 +62,20 @@ describe('A client that has selected another database', () => {
     await client.connect();
     return client;
   }
+
+  it('causes no warning if it cannot report its database during an outage', async () => {
+    const ownServer = await RedisServer.start();
+    cleanups.push(() => ownServer.stop());
+    const client = await connect('redis', { url: `redis://127.0.0.1:${ownServer.port}` });
+    await open(client);
+    // Only the lock loses its connection, because the client's attempts to reconnect would leave a timer behind.
+    await client.sendCommand(['CONFIG', 'SET', 'requirepass', 'unknown']);
+    await client.sendCommand(['CLIENT', 'KILL', 'USER', 'default']);
+    const sendCommand = stub(client, 'sendCommand').rejects();
+    await until(() => sendCommand.callCount > 1, 'the client has been asked twice');
+
+    expect(warnings.join()).not.to.include('CLIENT INFO');
+  });
 
   it('locks in database 0, without a warning, if its db is NaN', async () => {
     const client = new (load('ioredis').default)(url, { db: NaN, lazyConnect: true });

@@ -149,7 +149,11 @@ describe('A master', () => {
     await former.command('ACL', 'SETUSER', 'stored', 'on', '>one', '~*', '&*', '+@all');
     const settings = { ...addressOf(master), username: 'app', password: '"hunter2"' };
     const lock = await openAndMove(settings, { credential: { store_key: 'one' } });
+    await until(() => lock.isReady(), 'the lock is ready');
 
+    // Credentials are reloaded only after a server has seen them.
+    await master.command('CLIENT', 'KILL', 'USER', 'app');
+    await until(async () => String(await master.command('CLIENT', 'LIST')).includes('user=app'), 'the lock is back');
     await expectToLock(lock, 0);
   });
 });
