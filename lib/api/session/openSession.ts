@@ -54,7 +54,7 @@ export async function openSession(request: OpenRequest): Promise<Session> {
     warn(memoryWarning(endpoints));
     // Discovery may give other results later, so those connections are resolved again.
     const mayChange = config.connections.some(({ endpoint }) => endpoint === null);
-    // So are those of injected clients, which would only add that they cannot be queried during the outage.
+    // Injected clients are resolved again too, but would only warn that they cannot be queried during the outage.
     const warnAgain = config.connections.some(({ section }) => section.has('discovery_key')) ? warnOnce : () => {};
     const resolveAgain = (ended: AbortSignal) =>
       resolveMasters(context, config, references, ended, warnAgain, warn).catch((error: unknown) => {
