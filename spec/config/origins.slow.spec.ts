@@ -43,6 +43,13 @@ const ROWS: readonly Row[] = [
   { title: 'a db beside a URI', settings: (uri) => ({ ...noHost, uri: `${uri}/1`, db: 2 }), names: ['db'], db: 1 },
   { title: 'a password in quotes', settings: () => ({ username: 'app', password: '"hunter2"' }), names: ['password'] },
   { title: 'metadata', settings: () => ({ zone: 'a', ttl: 30 }), names: [], configuredNames: ['zone', 'ttl'] },
+  {
+    title: 'metadata that resembles an address',
+    settings: () => ({ metrics_port: 9121 }),
+    names: [],
+    configuredNames: ['metrics_port'],
+  },
+  { title: 'a URI that repeats its host and port', settings: (uri) => ({ uri }), names: [] },
   { title: 'an invalid db', settings: () => ({ db: 'x' }), names: ['db'], code: 'BAD_CONNECTION', isUnusable: true },
 ];
 

@@ -52,17 +52,16 @@ export async function openSession(request: OpenRequest): Promise<Session> {
     const resolving = resolveMasters(context, config, references, signal, warnOnce, warn);
     const endpoints = await withTimeout(resolving, Infinity, signal, Error);
     warn(memoryWarning(endpoints));
-    // Discovery may give other results later, so those connections are resolved again.
-    const mayChange = config.connections.some(({ endpoint }) => endpoint === null);
     // Injected clients are resolved again too, but would only warn that they cannot be queried during the outage.
     const warnAgain = config.connections.some(({ section }) => section.has('discovery_key')) ? warnOnce : () => {};
     const resolveAgain = (ended: AbortSignal) =>
       resolveMasters(context, config, references, ended, warnAgain, warn).catch((error: unknown) => {
         if (isException(error) && ['BAD_CONNECTION', 'DUPLICATE_MASTER'].includes(error.code))
-          warnAgain(`The lock cannot follow discovery, and keeps its current masters: ${error.message}`);
+          warnAgain(`The masters cannot be resolved again, so the lock keeps its current ones: ${error.message}`);
         throw error;
       });
-    const resolve = mayChange ? resolveAgain : null;
+    // Discovery may give other results later, so those connections are resolved again.
+    const resolve = config.connections.some(({ endpoint }) => endpoint === null) ? resolveAgain : null;
     const size = quorumSize(config.options, endpoints.length);
     const masterSet = new MasterSet(endpoints, size, config.options, observer, resolve, request.isOnlyLooking);
     const reportStatus = (): void =>

@@ -5,7 +5,7 @@
 import dns from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { configError, USE_REDIS_URI } from '../../contract/configErrors';
-import type { HostAndPort } from '../MasterEndpoint';
+import { formatHostAndPort, type HostAndPort } from '../MasterEndpoint';
 import { URI_SCHEME_PATTERN, parseUri } from '../uri/redisUri';
 import { isSentinelClient, sentinelOptions } from './sentinelClient';
 
@@ -203,7 +203,7 @@ export function addressMapper(natMap: NatMap) {
   return (address: HostAndPort): HostAndPort => {
     // The clients look up an IPv6 address without brackets, as in `::1:6379`.
     const key = `${address.host}:${address.port}`;
-    const found = typeof natMap === 'function' ? natMap(key) : natMap[key];
+    const found = typeof natMap === 'function' ? natMap(key) : (natMap[key] ?? natMap[formatHostAndPort(address)]);
     return found ? { host: found.host, port: Number(found.port) } : address;
   };
 }

@@ -91,10 +91,10 @@ export function discoveredSettingWarnings(connection: ConnectionConfig, result: 
     } catch (error) {
       return [(error as Error).message];
     }
-    // A registry has metadata of its own, such as `zone`, which the user of the lock cannot remove.
-    const resemblesLogin = closestKey(key.replace(/^credential\./, ''), CREDENTIAL_KEYS) !== null;
-    const isForRedis = resemblesLogin || resemblesPlace(key) || requestsTls(result, key) || clientOnlyNameOf(key);
-    return isForRedis ? unreadKeyWarnings(part) : [];
+    // A registry has metadata such as `zone` or `metrics_port` beside the address, which the user cannot remove.
+    const isPlace = result.has('port') || result.has('uri') ? /(^|_)db|Db|database/.test(key) : resemblesPlace(key);
+    const isLogin = closestKey(key.replace(/^credential\./, ''), CREDENTIAL_KEYS) !== null;
+    return isPlace || isLogin || requestsTls(result, key) || clientOnlyNameOf(key) ? unreadKeyWarnings(part) : [];
   });
   return [...warnings, ...overriddenByUriWarnings(connection, result)];
 }
@@ -227,11 +227,11 @@ function describeUnreadKey({ section, known, connections }: Part, name: string):
 }
 
 function overriddenByUriWarnings(connection: ConnectionConfig, section = connection.section): readonly string[] {
-  const { endpoint } = connection;
-  if (!connection.section.has('uri') && !connection.section.has('url')) return [];
-  const isOtherDatabase = endpoint !== null && Number(section.text('db')) !== endpoint.db;
-  return ['host', 'ip', 'port', ...(isOtherDatabase ? ['db'] : [])]
-    .filter((key) => section.has(key))
+  const { endpoint, section: merged } = connection;
+  if (!merged.has('uri') && !merged.has('url')) return [];
+  const used: Record<string, unknown> = { ...endpoint?.target, db: endpoint?.db ?? section.text('db') };
+  return ['host', 'ip', 'port', 'db']
+    .filter((key) => section.has(key) && section.text(key) !== String(used[key === 'ip' ? 'host' : key]))
     .map((key) => withPlace(`${section.fullKey(key)} is ignored because the connection has a URI`, [connection]));
 }
 

@@ -8,4 +8,9 @@ describe('A natMap', () => {
       expect(addressMapper(natMap)({ host: '::1', port: 6379 })).to.eql(gateway);
     }
   });
+
+  it('may also have the address in brackets', () => {
+    const gateway = { host: 'gateway', port: 7000 };
+    expect(addressMapper({ '[::1]:6379': gateway })({ host: '::1', port: 6379 })).to.eql(gateway);
+  });
 });

@@ -78,6 +78,10 @@ describe("A node's reply about its cluster", () => {
     expect(range?.replicas.map(({ address }) => address.host)).to.eql(['c']);
   });
 
+  it('gives the host of the reporting node if no node has a name, because their ports may be published there', () => {
+    expect(slotsIn([[0, 1, ['?', PORT, 'a', ['ip', '10.0.0.2']]]])[0]?.primary.address.host).to.equal('node');
+  });
+
   it('gives the IP address of a node without a host name, or else the host of the reporting node', () => {
     const nodes = [
       ['?', PORT, 'a', ['ip', '10.0.0.2']],
@@ -85,7 +89,7 @@ describe("A node's reply about its cluster", () => {
       ['?', PORT],
       [null, PORT, 'c', ['ip', '10.0.0.3']],
     ];
-    const hosts = nodes.map((node) => slotsIn([[0, 1, node]])[0]?.primary.address.host);
+    const hosts = slotsIn(nodes.map((node) => [0, 1, node])).map(({ primary }) => primary.address.host);
 
     expect(hosts).to.eql(['10.0.0.2', 'node', 'node', 'node']);
   });

@@ -185,7 +185,7 @@ describe('The command line', () => {
       for (const text of [`"${prefix}"`, `!!str ${prefix}`])
         expect(read(text)).to.eql({ options: { key_prefix: prefix } });
     }
-    for (const prefix of ['2026-01-31-', '2026-01', '2026_', 'v1_2'])
+    for (const prefix of ['2026-01-31-', '2026-01', '2026_', 'v1_2', '10.0.0.1_6379', '0bad', '2024-1-5'])
       expect(read(prefix)).to.eql({ options: { key_prefix: prefix } });
   });
 

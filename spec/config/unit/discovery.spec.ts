@@ -205,6 +205,17 @@ describe('Discovery', () => {
     expect(new Set(warnings).size).to.equal(1);
   });
 
+  it('warns of a key that resembles a port only if the result has no port', async () => {
+    await resolve({ discovery_key: 'k' }, new Discovery({ k: [connection('host', 'a', 'service_port', 7)] }));
+    expect(warnings.join()).to.include('service_port');
+
+    await resolve(
+      { discovery_key: 'k' },
+      new Discovery({ k: [connection('host', 'a', 'port', 1, 'service_port', 7)] }),
+    );
+    expect(warnings).to.eql([]);
+  });
+
   it('overrides the settings beside its key without a warning', async () => {
     const discovery = new Discovery({ k: [connection('uri', 'redis://a:7/1')] });
     await resolve({ connection: { discovery_key: 'k', port: 1, database: 2 } }, discovery);
