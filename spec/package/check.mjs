@@ -5,6 +5,7 @@
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { BLUEBIRD_PACKAGE, checkBluebird } from './bluebird.mjs';
 import { application, BUNDLER_PACKAGES, makeBundles, readmeExample } from './bundles.mjs';
 import { checkCompile, MODULE_SETTINGS } from './compile.mjs';
 import { checkCompilers, COMPILERS, COMPILER_PACKAGES } from './compilers.mjs';
@@ -114,9 +115,10 @@ async function checkPackage(folder) {
   }
 
   const applications = join(folder, 'applications');
-  await check('it installs alongside other compilers and the bundlers', () =>
-    install(applications, tarball, ...COMPILER_PACKAGES, ...BUNDLER_PACKAGES),
+  await check('it installs alongside other compilers, the bundlers and Bluebird', () =>
+    install(applications, tarball, ...COMPILER_PACKAGES, ...BUNDLER_PACKAGES, BLUEBIRD_PACKAGE),
   );
+  await check('it works with Bluebird as the global Promise', () => checkBluebird(applications, name, runWithMaster));
   await check(`strict applications compile with TypeScript ${COMPILERS.join(', ')}, with and without @types/node`, () =>
     checkCompilers(applications, name),
   );
