@@ -4,13 +4,12 @@
  * They are symbols because applications extend `RedisLock`. The type declarations omit internal members, so a subclass
  * with a field named `closing` would compile, and then overwrite the member at run time.
  *
- * A recipe may get a lock from another copy of the package. That lock has these members too, unless it is of another
- * version.
+ * A recipe may get a lock from another copy of the package. That lock has the shared members too, unless it is of
+ * another version. They only forward to `STATE`, but the recipes of earlier releases need them.
  */
 import { sharedSymbol } from '../contract/copies';
 
+export const STATE = Symbol('state');
 export const LIFECYCLE: unique symbol = sharedSymbol('lifecycle') as never;
-export const SESSION_FOR_CALL: unique symbol = sharedSymbol('sessionForCall') as never;
 export const OPTIONS: unique symbol = sharedSymbol('options') as never;
-export const CLOSING: unique symbol = sharedSymbol('closing') as never;
 export const OBSERVER: unique symbol = sharedSymbol('observer') as never;

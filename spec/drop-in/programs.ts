@@ -276,6 +276,41 @@ export const PROGRAMS: Readonly<Record<string, readonly [seen: unknown, program:
     },
   ],
 
+  'names its resources by an ObjectId, a BigInt and a Buffer': [
+    [['17', '507f1f77', '[object Object]', 'é'], 'done', 0],
+    async ({ default: Redlock }, redis) => {
+      const ids = [{ toString: () => '507f1f77' }, 17n, Buffer.from('é'), '[object Object]'] as unknown as string[];
+      const lock = await (await new Redlock([redis], PATIENT).acquire(ids, LONG)).extend(LONG);
+      return [(await redis.keys('*')).sort(), await outcome(() => lock.release()), await redis.dbsize()];
+    },
+  ],
+
+  'takes its settings from the getters of a class': [
+    [0, 200],
+    async ({ default: Redlock }, redis) => {
+      class Config {
+        get retryCount(): number {
+          return 0;
+        }
+        get databaseUrl(): string {
+          throw new Error('DATABASE_URL is not set');
+        }
+      }
+      const { settings } = new Redlock([redis], new Config());
+      return [settings.retryCount, settings.retryDelay];
+    },
+  ],
+
+  'creates its client on first use, behind a proxy': [
+    [false, 1],
+    async ({ default: Redlock }, redis) => {
+      let isCreated = false;
+      const get = (_: Redis, key: PropertyKey): unknown => ((isCreated = true), Reflect.get(redis, key));
+      const redlock = new Redlock([new Proxy({} as Redis, { get })], PATIENT);
+      return [isCreated, await redlock.using(['a'], LONG, () => redis.exists('a'))];
+    },
+  ],
+
   'closes its client, and connects it again': [
     [NO_QUORUM, NO_QUORUM, 1, 'done'],
     async ({ default: Redlock }, redis) => {
