@@ -3,7 +3,6 @@
  * or the copy that NestJS makes for a circular dependency, and neither has the private fields of the original.
  */
 import { parseConfig, type LockConfig } from '../config/LockConfig';
-import type { LockOptions } from '../config/LockOptions';
 import type { CancelSignal } from '../contract/CancelSignal';
 import type { ContextLike } from '../contract/Context';
 import type { IReferences } from '../contract/References';
@@ -28,11 +27,14 @@ export class LockState {
   readonly #warnings = new Set<string>();
   /** Whether the next `open` is the library's own. It is not a public call, so its failure does not count. */
   #isOpeningOnDemand = false;
+  readonly #lock: ObservedLock & Pick<LifecycleOwner, 'open'>;
 
-  constructor(private readonly lock: ObservedLock & Pick<LifecycleOwner, 'open'>) {}
+  constructor(lock: ObservedLock & Pick<LifecycleOwner, 'open'>) {
+    this.#lock = lock;
+  }
 
   /** The options of the session, or those that the next `open` will use. */
-  get options(): LockOptions {
+  get options(): LockConfig['options'] {
     return (this.lifecycle.openOrDrainingSession ?? this.#config).options;
   }
 
@@ -61,20 +63,20 @@ export class LockState {
 
   withQuorum<T>(operation: Operation, context: ContextLike, work: (session: Session) => Promise<T>): Promise<T> {
     const call = async (): Promise<T> => this.lifecycle.afterRecovery(await this.session(context, null), work);
-    return reportingFailure(this.lock, operation, context, call);
+    return reportingFailure(this.#lock, operation, context, call);
   }
 
   open(context: ContextLike): Promise<void> {
     const isOnDemand = this.#isOpeningOnDemand;
     this.#isOpeningOnDemand = false;
     const open = (): Promise<void> => this.lifecycle.open(context);
-    return isOnDemand ? open() : reportingFailure(this.lock, 'open', context, open);
+    return isOnDemand ? open() : reportingFailure(this.#lock, 'open', context, open);
   }
 
   async #openOnDemand(context: ContextLike): Promise<void> {
     this.#isOpeningOnDemand = true;
     try {
-      await this.lock.open(context);
+      await this.#lock.open(context);
     } finally {
       this.#isOpeningOnDemand = false;
     }
