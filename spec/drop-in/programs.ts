@@ -111,6 +111,17 @@ export const PROGRAMS: Readonly<Record<string, readonly [seen: unknown, program:
     },
   ],
 
+  'repeats a step of a workflow, which knows only the value of its lock': [
+    ['done', 'done', 'done', NO_QUORUM],
+    async ({ default: Redlock, Lock }, redis) => {
+      const redlock = new Redlock([redis], SOON);
+      const { value } = await redlock.acquire(['a'], LONG, PATIENT);
+      const rebuild = (): InstanceType<typeof Lock> => new Lock(redlock, ['a'], value, [], Infinity);
+      const step = (): Promise<unknown> => outcome(() => rebuild().extend(LONG));
+      return [await step(), await step(), await outcome(() => rebuild().release()), await step()];
+    },
+  ],
+
   'deletes the key of a lock that is stuck': [
     'done',
     async ({ default: Redlock }, redis) => {
