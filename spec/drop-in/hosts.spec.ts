@@ -7,10 +7,11 @@ import { instrumentation } from '../../lib/observe/telemetry';
 import Redlock, { type Lock } from '../../lib/redlock';
 import { collectGarbage } from '../support/collectGarbage';
 import { INDIRECTIONS } from '../support/indirections';
-import { GENEROUS_TIMEOUTS, LONG, thrownBy, useMasters } from '../support/locks';
+import { GENEROUS_TIMEOUTS, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
 import { until } from '../support/until';
 
 describe('A Redlock in an application', () => {
+  const locks = useLocks();
   const masters = useMasters(1);
   let client: Redis;
 
@@ -118,6 +119,16 @@ describe('A Redlock in an application', () => {
       expect(heldCount()).to.equal(COUNT);
       await (await locks.shift()?.extend(LONG))?.release();
       expect([heldCount(), await client.dbsize()]).to.eql([locks.length, COUNT - 1]);
+    });
+
+    it('differs from a RedisLock, whose local calls wait behind a dropped lease', async () => {
+      const lock = await locks.opener(masters)({ release_on_close: false });
+      await Promise.all(
+        Array.from({ length: COUNT }, (_, index) => lock.acquireLease(null, `key/${index}`, LONG).then(() => null)),
+      );
+      await nextTurn();
+
+      expect(heldCount()).to.equal(COUNT);
     });
 
     it('releases the dropped ones too with release_on_close', async () => {
