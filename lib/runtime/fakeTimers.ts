@@ -18,6 +18,17 @@ export function areTimersReal(): boolean {
   return setTimeout === nativeSetTimeout;
 }
 
+/**
+ * Whether `setImmediate` exists and calls back by itself. Fake timers may have been installed before the library was
+ * loaded, so a comparison with the function of that time would not tell. But the fakes of Jest, Vitest, Sinon and
+ * node:test all have another name, or one of these properties.
+ */
+export function isImmediateReal(): boolean {
+  const installed = globalThis.setImmediate as
+    Partial<Record<'name' | 'clock' | 'mock' | 'restore', unknown>> | undefined;
+  return installed?.name === 'setImmediate' && (installed.clock ?? installed.mock ?? installed.restore) === undefined;
+}
+
 /** Whether `startedBy` is Node's own `setTimeout`, and is still installed. */
 export function areTimersNative(startedBy: typeof setTimeout): boolean {
   return startedBy === nativeSetTimeout && areTimersReal();

@@ -1,3 +1,4 @@
+import { isImmediateReal } from '../../lib/runtime/fakeTimers';
 import { replaceGlobals } from './environment/globals';
 import { replaceSockets } from './network/Network';
 
@@ -8,6 +9,7 @@ import { replaceSockets } from './network/Network';
 export function replacePlatform(): void {
   replaceSockets();
   replaceGlobals();
+  if (!isImmediateReal()) throw new Error('the library would not batch its commands as it does in production');
   // Every schedule would print the same warnings.
   process.emitWarning = () => {};
 }

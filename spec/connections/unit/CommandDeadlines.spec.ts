@@ -346,5 +346,17 @@ describe('CommandDeadlines', () => {
 
       expect([await expirations(), onExpired.firstCall.args[0]]).to.eql([1, hasRested]);
     });
+
+    it(`report ${hasRested ? 'a' : 'no'} rest if the command was held back for ${restMs} ms`, async () => {
+      deadlines.onSent();
+      deadlines.onReply();
+      deadlines.onSent();
+      time.tick(restMs);
+      deadlines.restartSince(0);
+      expect(await expirations()).to.equal(0);
+      time.tick(TIMEOUT_MS);
+
+      expect([await expirations(), onExpired.firstCall.args[0]]).to.eql([1, hasRested]);
+    });
   }
 });

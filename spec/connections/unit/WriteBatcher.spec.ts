@@ -1,11 +1,13 @@
 import { setImmediate as nextTick } from 'node:timers/promises';
 import { expect } from 'chai';
 import { useFakeTimers } from 'sinon';
+import { SharedBatch } from '../../../lib/master/connection/SharedBatch';
 import { WriteBatcher } from '../../../lib/master/connection/WriteBatcher';
 
 describe('WriteBatcher', () => {
   let written: string[];
   let socket: { destroyed: boolean; write(text: string): unknown };
+  let sharedBatch: SharedBatch;
   let batcher: WriteBatcher;
   let hasSingleMaster: boolean;
 
@@ -13,7 +15,8 @@ describe('WriteBatcher', () => {
     written = [];
     hasSingleMaster = true;
     socket = { destroyed: false, write: (text) => written.push(text) };
-    batcher = new WriteBatcher(() => {});
+    sharedBatch = new SharedBatch();
+    batcher = new WriteBatcher(sharedBatch, () => {});
   });
 
   function send(...commands: readonly string[]): void {
@@ -24,7 +27,7 @@ describe('WriteBatcher', () => {
     }
   }
 
-  it('writes the commands of one tick together, and records whether there were several', async () => {
+  it('writes the commands of one turn together, and records whether there were several', async () => {
     const writeBatch = async (...commands: readonly string[]): Promise<boolean> => {
       send(...commands);
       await nextTick();
@@ -39,7 +42,7 @@ describe('WriteBatcher', () => {
     expect(written).to.eql(['ab', 'c', 'def']);
   });
 
-  it('writes the first parts of a large batch before the tick ends, so that the server can start on them', async () => {
+  it('writes the first parts of a large batch before the turn ends, so that the server can start on them', async () => {
     const commands = Array.from({ length: 100 }, (_, index) => `${index} `);
     send(...commands);
     expect(written.length).to.be.within(2, 20);
@@ -67,5 +70,72 @@ describe('WriteBatcher', () => {
     await nextTick();
 
     expect(written).to.eql(['a', 'b']);
+  });
+
+  describe('beside another connection of the same lock', () => {
+    let other: WriteBatcher;
+    const otherSocket = { destroyed: false, write: () => {} };
+    beforeEach(() => {
+      hasSingleMaster = false;
+      other = new WriteBatcher(sharedBatch, () => {});
+    });
+
+    /** What is written before the next callback of the same turn. */
+    async function writtenInTick(act: () => void): Promise<readonly string[]> {
+      const [, seen] = await Promise.all([nextTick().then(act), nextTick().then(() => [...written])]);
+      await nextTick();
+      return seen;
+    }
+
+    function holdInOther(count: number): void {
+      other.start(otherSocket);
+      for (let sent = 0; sent < count; sent += 1) {
+        other.write('x');
+        other.writePartIfFull(false);
+      }
+    }
+
+    const earlyWrites = {
+      'a script without a batch': () => other.writePartIfFull(false),
+      'a full part': () => holdInOther(32),
+      'its batch ahead of another command': () => {
+        holdInOther(1);
+        other.flush();
+      },
+    };
+    for (const [what, writeEarly] of Object.entries(earlyWrites)) {
+      it(`writes in the same tick if the other has written ${what}, and then waits for the turn again`, async () => {
+        expect(await writtenInTick(() => [writeEarly(), send('a')])).to.eql(['a']);
+        expect(await writtenInTick(() => [send('b'), writeEarly()])).to.eql(['a', 'b']);
+        expect(await writtenInTick(() => [send('c'), holdInOther(1)])).to.eql(['a', 'b']);
+        expect(written).to.eql(['a', 'b', 'c']);
+      });
+    }
+
+    it('writes together with the other, even if its own batch began later', async () => {
+      setImmediate(() => send('a'));
+      holdInOther(1);
+      await nextTick();
+
+      expect(written).to.eql(['a']);
+    });
+  });
+
+  it('keeps waiting for the turn after a full part for the only master', async () => {
+    setImmediate(() => send(...'a'.repeat(17)));
+    setImmediate(() => send('b'));
+    await nextTick();
+    await nextTick();
+
+    expect(written.at(-1)).to.equal('ab');
+  });
+
+  it('remembers a batch of several commands that was reopened and ended in the same turn', async () => {
+    send('a');
+    batcher.flush();
+    send('b', 'c');
+    await nextTick();
+
+    expect([written, batcher.lastBatchHadSeveral]).to.eql([['a', 'bc'], true]);
   });
 });

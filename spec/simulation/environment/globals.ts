@@ -26,9 +26,10 @@ export function replaceGlobals(): void {
     return handle;
   });
   replace('clearInterval', cancel);
-  replace('setImmediate', (run: (...args: unknown[]) => void, ...args: unknown[]) =>
-    handleOf(environment().setImmediate(() => run(...args))),
-  );
+  // Under another name, the library would take it for a fake that never fires, and would batch by tick instead of turn.
+  const immediate = (run: (...args: unknown[]) => void, ...args: unknown[]): Handle =>
+    handleOf(environment().setImmediate(() => run(...args)));
+  replace('setImmediate', Object.defineProperty(immediate, 'name', { value: 'setImmediate' }));
   replace('clearImmediate', cancel);
   Date.now = () => Math.floor(environment().running?.machine.wallMs ?? environment().wallMs);
   Math.random = () => environment().random.next();
