@@ -13,6 +13,7 @@ const SUCCESS = ':1\r\n';
 export class InstantReplies {
   sentBytes = 0;
   readonly #connections: { readonly socket: net.Socket; unanswered: number }[] = [];
+  readonly #immediates: (() => void)[] = [];
 
   constructor() {
     const { connect } = net;
@@ -24,8 +25,9 @@ export class InstantReplies {
     Object.assign(net, { connect: connectAndRecord, createConnection: connectAndRecord });
   }
 
-  /** From now on, nothing reaches the servers. */
+  /** From now on, nothing reaches the servers, and {@link answerAll} decides when a turn of the event loop ends. */
   takeOver(): void {
+    Object.assign(globalThis, { setImmediate: (callback: () => void) => this.#immediates.push(callback) });
     for (const connection of this.#connections) {
       connection.socket.write = (text: string): boolean => {
         this.sentBytes += Buffer.byteLength(text);
@@ -39,7 +41,8 @@ export class InstantReplies {
 
   /** Answers until no more scripts are sent. The event loop gets no turn meanwhile, so no timer adds its own work. */
   answerAll(onIdle: () => void): void {
-    afterWrites(() => {
+    afterTick(() => {
+      for (const callback of this.#immediates.splice(0)) callback();
       const waiting = this.#connections.filter(({ unanswered }) => unanswered > 0);
       if (waiting.length === 0) return onIdle();
       for (const connection of waiting) {
@@ -52,7 +55,7 @@ export class InstantReplies {
   }
 }
 
-/** The library writes a batch in the tick after its promise callbacks, so this waits for one tick longer. */
-function afterWrites(callback: () => void): void {
+/** The library may write a batch in the tick after its promise callbacks, so this waits for one tick longer. */
+function afterTick(callback: () => void): void {
   queueMicrotask(() => process.nextTick(() => process.nextTick(callback)));
 }

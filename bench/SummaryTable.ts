@@ -1,12 +1,12 @@
 /** Collects the results of the summary's runs, and formats them as the table of docs/speed.md. */
-import { type Figures, LANES, median, ratioOf } from './measure';
-import { LIBRARIES, type Library } from './messages';
+import { FEW_LANES, type Figures, LANES, median, ratioOf } from './measure';
+import { SERVICE_SIDES, type ServiceSide } from './messages';
 
 /** The title of each scenario, in the order of the table. */
 const TITLES = {
-  loopbackRate: `Locks per second, ${LANES} in flight, loopback`,
-  networkRate: `Locks per second, ${LANES} in flight, network`,
-  callbackRate: 'The same with `withLock` or `using`',
+  busyService: `HTTP requests per second, ${LANES} in flight, loopback`,
+  networkService: `HTTP requests per second, ${LANES} in flight, network`,
+  lightService: `HTTP requests per second, ${FEW_LANES} in flight, loopback`,
   loopbackTime: 'µs per lock, one at a time, loopback',
   networkTime: 'µs per lock, one at a time, network',
   firstLock: 'ms to the first lock of a process, network',
@@ -19,7 +19,14 @@ const TITLES = {
 
 type Scenario = keyof typeof TITLES;
 
-const HEADINGS = ['Scenario', 'Masters', 'This library', 'Ratio to `redlock`', 'Ratio to `redis-semaphore`'];
+const HEADINGS = [
+  'Scenario',
+  'Masters',
+  'This library',
+  'Ratio to `redlock`',
+  'To `redis-semaphore`',
+  'To auto-pipelined `redlock`',
+];
 
 /** The figures of one run, with those of this library first. */
 type Run = readonly Figures[];
@@ -36,7 +43,7 @@ export class SummaryTable {
       const results = this.#results.filter((result) => result.scenario === scenario);
       return [...new Set(results.map(({ masters }) => masters))].map((size, index) => {
         const runs = results.filter(({ masters }) => masters === size).map(({ run }) => run);
-        const ratios = LIBRARIES.slice(1).map((peer) => ratioCell(runs, peer));
+        const ratios = SERVICE_SIDES.slice(1).map((peer) => ratioCell(runs, peer));
         return [index === 0 ? title : '', String(size), figureCell(runs), ...ratios];
       });
     });
@@ -53,13 +60,17 @@ function figureCell(runs: readonly Run[]): string {
   return median(values).toLocaleString('en-US', { maximumSignificantDigits: 3 });
 }
 
-/** The median of the runs, with their range if there are several. It is empty if the peer takes no part in the scenario. */
-function ratioCell(runs: readonly Run[], peer: Library): string {
+/** The median of the runs, with their range if they differ. It is empty if the peer takes no part in the scenario. */
+function ratioCell(runs: readonly Run[], peer: ServiceSide): string {
   const ratios = runs
     .filter((run) => run.some(({ name }) => name === peer))
     .map((run) => ratioOf(run[0] as Figures, run, peer));
   if (ratios.length === 0) return '';
-  const format = (ratio: number): string => ratio.toFixed(ratio < 0.1 ? 3 : 2);
-  const range = ratios.length > 1 ? ` (${format(Math.min(...ratios))} to ${format(Math.max(...ratios))})` : '';
-  return format(median(ratios)) + range;
+  const [low, high] = [formatRatio(Math.min(...ratios)), formatRatio(Math.max(...ratios))];
+  return formatRatio(median(ratios)) + (low === high ? '' : ` (${low} to ${high})`);
+}
+
+/** Ratios move by more than a tenth between machines, so a second decimal place is given only for the smallest. */
+function formatRatio(ratio: number): string {
+  return ratio.toFixed(ratio < 0.095 ? 2 : 1);
 }

@@ -1,7 +1,7 @@
 /** Sets up the libraries for the acquire-and-release measurements. */
 import type { Endpoint } from './Endpoint';
 import { join } from 'node:path';
-import { Redis } from 'ioredis';
+import { Redis, type RedisOptions } from 'ioredis';
 import { type LockOptions, Mutex, RedlockMutex } from 'redis-semaphore';
 import Redlock from 'redlock';
 import type * as library from '../lib';
@@ -12,7 +12,12 @@ const TTL_MS = 10_000;
 
 type Options = NonNullable<library.RedisLockConfig['options']>;
 
-const work = async (): Promise<void> => {};
+/** What is done while a lock is held. */
+type Work = () => Promise<void>;
+
+type ClientOptions = Pick<RedisOptions, 'enableAutoPipelining'>;
+
+const noWork: Work = async () => {};
 
 /** The directory of this version. */
 export const THIS_VERSION = join(__dirname, '..');
@@ -62,6 +67,7 @@ export async function withLock(
   masters: readonly Endpoint[],
   version = THIS_VERSION,
   options: Options = {},
+  work = noWork,
 ): Promise<Contender> {
   const lock = await openLock(masters, version, options);
   return {
@@ -80,15 +86,16 @@ export function redlockAlone(masters: readonly Endpoint[]): Promise<Contender> {
 }
 
 /** The `redlock` package, through `using`. */
-export function redlockUsing(masters: readonly Endpoint[]): Promise<Contender> {
-  return redlockWith(masters, (redlock, key) => redlock.using([key], TTL_MS, work));
+export function redlockUsing(masters: readonly Endpoint[], work = noWork, options?: ClientOptions): Promise<Contender> {
+  return redlockWith(masters, (redlock, key) => redlock.using([key], TTL_MS, work), options);
 }
 
 async function redlockWith(
   masters: readonly Endpoint[],
   pair: (redlock: Redlock, key: string) => Promise<void>,
+  options?: ClientOptions,
 ): Promise<Contender> {
-  const clients = await connectAll(masters);
+  const clients = await connectAll(masters, options);
   // The cast is needed because redlock's types refer to an older ioredis.
   const redlock = new Redlock(clients as never, { retryCount: 0 });
   return { name: 'redlock alone', pair: (key) => pair(redlock, key), close: () => closeAll(clients) };
@@ -97,16 +104,17 @@ async function redlockWith(
 /**
  * The `redis-semaphore` package: its `Mutex` on one master, and its `RedlockMutex` on several.
  *
- * @param isRenewed whether the lock is set up for renewal, like those of `withLock` and `using`
+ * @param work if there is any, the lock is set up for renewal, like those of `withLock` and `using`
  */
-export async function redisSemaphore(masters: readonly Endpoint[], isRenewed = false): Promise<Contender> {
+export async function redisSemaphore(masters: readonly Endpoint[], work?: Work): Promise<Contender> {
   const clients = await connectAll(masters);
-  const options = { lockTimeout: TTL_MS, acquireAttemptsLimit: 1, refreshInterval: isRenewed ? TTL_MS / 2 : 0 };
+  const options = { lockTimeout: TTL_MS, acquireAttemptsLimit: 1, refreshInterval: work ? TTL_MS / 2 : 0 };
   return {
     name: 'redis-semaphore',
     pair: async (key) => {
       const mutex = semaphoreMutex(clients, key, options);
       await mutex.acquire();
+      if (work) await work();
       await mutex.release();
     },
     close: () => closeAll(clients),
@@ -117,8 +125,8 @@ export function semaphoreMutex(clients: Redis[], key: string, options: LockOptio
   return clients.length === 1 ? new Mutex(clients[0] as Redis, key, options) : new RedlockMutex(clients, key, options);
 }
 
-export async function connectAll(masters: readonly Endpoint[]): Promise<Redis[]> {
-  const clients = masters.map(({ host, port }) => new Redis({ host, port }));
+export async function connectAll(masters: readonly Endpoint[], options: ClientOptions = {}): Promise<Redis[]> {
+  const clients = masters.map(({ host, port }) => new Redis({ host, port, ...options }));
   await Promise.all(clients.map((client) => client.ping()));
   return clients;
 }

@@ -38,6 +38,9 @@ export interface Figures {
 /** The number of calls in flight when a rate is measured. */
 export const LANES = 64;
 
+/** The number of requests in flight that leaves the HTTP service idle for part of the time. */
+export const FEW_LANES = 8;
+
 /** How many initial measurements of each contender are discarded. */
 const WARM_UP = 20;
 

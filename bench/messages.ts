@@ -7,6 +7,9 @@ export type Side = (typeof SIDES)[number];
 /** The libraries that are compared without contention, and in their cost to the masters. */
 export const LIBRARIES = [...SIDES, 'redis-semaphore'] as const;
 export type Library = (typeof LIBRARIES)[number];
+/** The HTTP service is also measured with `redlock` on clients that have `enableAutoPipelining`. */
+export const SERVICE_SIDES = [...LIBRARIES, 'redlock auto-pipelined'] as const;
+export type ServiceSide = (typeof SERVICE_SIDES)[number];
 /** The side to which all ratios refer. */
 export const BASELINE: Side = 'redlock alone';
 
