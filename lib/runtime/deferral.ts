@@ -9,8 +9,8 @@ export function atEndOfTick(callback: () => void): void {
 }
 
 /**
- * Calls back after the timers and I/O callbacks of this turn of the event loop. A fake `setImmediate` would wait for the
- * test to advance its clock, while the test waits for us, so the end of the tick takes its place.
+ * Calls back after the timers and I/O callbacks of this turn of the event loop. A fake `setImmediate` would wait for
+ * the test to advance its clock, while the test waits for us, so the end of the tick takes its place.
  */
 export function atEndOfTurn(callback: () => void): void {
   if (isImmediateReal()) setImmediate(callback);

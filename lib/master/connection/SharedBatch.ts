@@ -1,8 +1,8 @@
 /**
  * Decides when the connections of one lock write the commands that they hold back (see `WriteBatcher`).
  *
- * They normally wait for the end of the turn of the event loop. Each request of an HTTP service has a callback, and so a
- * tick, of its own, and only a turn contains several.
+ * They normally wait for the end of the turn of the event loop. Each request of an HTTP service has a callback, and so
+ * a tick, of its own, and only a turn contains several.
  *
  * But once one master has been sent a command, the others get theirs by the end of that tick. A quorum could otherwise
  * answer a release that is still held back for the remaining master. If the caller then exited or blocked, that master
