@@ -21,8 +21,8 @@ function countWrites(text: string): () => number {
 }
 
 /** Concurrent calls make the connections expect many callers. */
-async function makeBusy(lock: RedisLock): Promise<void> {
-  await Promise.all(Array.from({ length: 10 }, (_, index) => lock.tryAcquireLock(null, `other ${index}`, LONG)));
+async function makeBusy(lock: RedisLock, name = 'other'): Promise<void> {
+  await Promise.all(Array.from({ length: 10 }, (_, index) => lock.tryAcquireLock(null, `${name} ${index}`, LONG)));
 }
 
 for (const size of [1, 3]) {
@@ -76,10 +76,28 @@ for (const size of [1, 3]) {
     it('are not lost if the lock is closed in the same turn', async () => {
       const lock = await openBusy({ release_on_close: false });
       await lock.acquireLock(null, 'key', LONG);
-      await makeBusy(lock);
+      await makeBusy(lock, 'further');
       await inOneTurn([() => lock.releaseLock(null, 'key'), () => lock.close(null)]);
 
       expect(await existsOnNone(masters, 'key')).to.equal(true);
+    });
+
+    it('do not wait for the end of the turn if one of them is an extension', async () => {
+      const lock = await openBusy();
+      const lease = await lock.mutex('held', { ttl: LONG }).acquire();
+      await makeBusy(lock, 'further');
+      const writes = countWrites('held');
+      const [, writtenBefore] = await inOneTurn<unknown>([() => lease.extend(LONG), writes]);
+
+      expect(writtenBefore).to.equal(size);
+    });
+
+    it('do not wait for the end of the turn if they are the releases of close', async () => {
+      const lock = await openBusy();
+      const writes = countWrites('other');
+      const [, writtenBefore] = await inOneTurn<unknown>([() => lock.close(null), writes]);
+
+      expect(writtenBefore).to.equal(size);
     });
 
     it('do not wait for a fake setImmediate', async () => {

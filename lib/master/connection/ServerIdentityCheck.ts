@@ -7,7 +7,7 @@
 
 /**
  * How long a successful check is trusted. The check runs INFO, which adds about a fifth to the cost of a script, so a
- * busy connection does not repeat it for every call. A failover can go unnoticed for calls sent within this window.
+ * busy connection does not repeat it for every call. A failover can go unnoticed for calls made within this window.
  */
 const TRUSTED_MS = 5;
 

@@ -15,27 +15,26 @@ import { LostTimerGuard } from '../../runtime/lostTimers';
 export class SharedBatch {
   /** For each connection that holds commands back, the function that writes them. */
   readonly #flushes: (() => void)[] = [];
-  /** Whether a connection has written since the previous batch ended. */
-  #hasWrittenEarly = false;
+  #endsWithTick = false;
   /** The callback that ends a batch can be lost like a timer, which would hold its commands back for ever. */
   readonly timerGuard = new LostTimerGuard(() => this.#end());
 
   /** Calls `flush` when the open batch ends. It opens one if necessary. */
   join(flush: () => void): void {
     if (this.#flushes.push(flush) > 1) return;
-    if (this.#hasWrittenEarly) atEndOfTick(this.#end);
+    if (this.#endsWithTick) atEndOfTick(this.#end);
     else atEndOfTurn(this.#end);
   }
 
-  /** Call this when a connection writes without waiting for the end of the batch. */
-  onEarlyWrite(): void {
-    if (this.#hasWrittenEarly) return;
-    this.#hasWrittenEarly = true;
+  /** Makes the open batch, or else the next one, end with its tick. */
+  endWithTick(): void {
+    if (this.#endsWithTick) return;
+    this.#endsWithTick = true;
     if (this.#flushes.length > 0) atEndOfTick(this.#end);
   }
 
   readonly #end = (): void => {
     for (const flush of this.#flushes.splice(0)) flush();
-    this.#hasWrittenEarly = false;
+    this.#endsWithTick = false;
   };
 }
