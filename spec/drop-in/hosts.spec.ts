@@ -1,10 +1,11 @@
+import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { BadRequestException, ConfigException } from 'pip-services4-commons-node';
 import { instrumentation } from '../../lib/observe/telemetry';
-import Redlock, { type Lock } from '../../lib/redlock';
+import Redlock, { ExecutionError, type Lock } from '../../lib/redlock';
 import { collectGarbage } from '../support/collectGarbage';
 import { INDIRECTIONS } from '../support/indirections';
 import { GENEROUS_TIMEOUTS, LONG, thrownBy, useLocks, useMasters } from '../support/locks';
@@ -45,7 +46,7 @@ describe('A Redlock in an application', () => {
   it('rejects a resource without text, which would name one lock for all such values, or the wrong key', async () => {
     const resources = [undefined, null, Buffer.from([0xff, 1]), { id: 1 }, Promise.resolve('a'), Object.create(null)];
 
-    for (const resource of resources as string[])
+    for (const resource of [...resources, false, ['user', undefined], new Uint8Array(1), Date.now] as string[])
       await thrownBy(create().acquire([resource], LONG), BadRequestException, 'BAD_KEY');
   });
 
@@ -73,6 +74,21 @@ describe('A Redlock in an application', () => {
       expect(message).not.to.include('redis://');
     });
   }
+
+  it('keeps the explanation for a wrong option beside a wrapper', async () => {
+    const wrapper = Object.assign(new Wrapper(), { host: '127.0.0.1', port: 1 });
+    const call = create({ keyPrefix: 'a' }, [wrapper]).acquire(['a'], LONG);
+
+    await thrownBy(call, ConfigException, 'BAD_OPTION');
+  });
+
+  it('refuses a lock if the client behind a proxy has ended before the first call', async () => {
+    const ended = client.duplicate();
+    const redlock = create({}, [new Proxy(ended, {})]);
+    await Promise.all([ended.quit(), once(ended, 'end')]);
+
+    expect(await redlock.acquire(['a'], LONG).catch((error: unknown) => error)).to.be.instanceOf(ExecutionError);
+  });
 
   it('keeps the explanation for an argument that is no client', async () => {
     const call = create({}, [Promise.resolve(client)]).acquire(['a'], LONG);
