@@ -53,13 +53,13 @@ describe('WriteBatcher', () => {
 
   it('uses larger parts if the lock has several masters', async () => {
     hasSingleMaster = false;
-    send(...'a'.repeat(20));
+    send(...'a'.repeat(14));
     expect(written).to.eql([]);
 
-    send(...'b'.repeat(20));
+    send(...'b'.repeat(14));
     expect(written).to.have.length(1);
     await nextTick();
-    expect(written.join('')).to.equal('a'.repeat(20) + 'b'.repeat(20));
+    expect(written.join('')).to.equal('a'.repeat(14) + 'b'.repeat(14));
   });
 
   it('writes a batch that was left open under fake timers, and then keeps working', async () => {
@@ -97,7 +97,7 @@ describe('WriteBatcher', () => {
 
     const earlyWrites = {
       'a script without a batch': () => other.writePartIfFull(false),
-      'a full part': () => holdInOther(32),
+      'a full part': () => holdInOther(16),
       'its batch ahead of another command': () => {
         holdInOther(1);
         other.flush();
@@ -122,7 +122,7 @@ describe('WriteBatcher', () => {
   });
 
   it('keeps waiting for the turn after a full part for the only master', async () => {
-    setImmediate(() => send(...'a'.repeat(17)));
+    setImmediate(() => send(...'a'.repeat(13)));
     setImmediate(() => send('b'));
     await nextTick();
     await nextTick();
