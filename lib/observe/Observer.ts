@@ -1,10 +1,11 @@
 /** Connects a lock's events to the application's loggers, counters and tracers. */
+import type { ContextLike } from '../contract/Context';
 import { Descriptor } from '../contract/Descriptor';
 import { printable } from '../contract/printable';
 import { findComponents, type IReferences } from '../contract/References';
 import type { ILogger, ITracer } from '../contract/component';
 import { diagnosticsChannelSink, tracerSink } from './tracing';
-import { ignoreRejection, type EventSink, type LockEvent } from './LockEvent';
+import { ignoreRejection, type EventSink, type LockEvent, type WarningFields } from './LockEvent';
 import { loggerSink, plainLoggerSink, type PlainLogger, processWarningSink } from './logging';
 import { limitLosses } from './lossLimit';
 import { countersSink, type PlainCounters, startCounters } from './metrics';
@@ -22,6 +23,7 @@ export interface ObserverOptions {
  */
 export class Observer {
   readonly #sinks: readonly EventSink[];
+  readonly #warnedCauses = new Set<string>();
   readonly hasCounters: boolean;
 
   /** @param name the lock's name in log lines and gauges, or null if it has none */
@@ -56,5 +58,17 @@ export class Observer {
         // There is nowhere to report this: the failing sink may be the logger itself.
       }
     }
+  }
+
+  /** Emits one warning for each `cause`, so that a flapping master or a repeated call cannot flood the log. */
+  warnOnce(message: string, cause = message, context: ContextLike = null, fields?: WarningFields): void {
+    if (this.#warnedCauses.has(cause)) return;
+    this.#warnedCauses.add(cause);
+    this.emit({ kind: 'warning', context, message, ...fields });
+  }
+
+  /** Like {@link warnOnce}, for advice about a server's settings, which the command keeps out of cron's mail. */
+  warnAboutSettings(message: string, cause = message): void {
+    this.warnOnce(message, cause, null, { code: 'server-settings' });
   }
 }

@@ -1,13 +1,9 @@
 /** Warns, once for each session and cause, of a TTL that is unsafe or probably a mistake. */
-import type { LockOptions } from '../../config/LockOptions';
+import type { AcquireSession } from '../../acquire/AcquireSession';
 import type { ContextLike } from '../../contract/Context';
 import { RUN_MARKER_SUFFIX } from '../../storage/constants';
-import type { MasterSet } from '../../quorum/MasterSet';
 
-interface WarningSession {
-  readonly options: LockOptions;
-  readonly masterSet: Pick<MasterSet, 'warnOnce' | 'masters'>;
-}
+type WarningSession = Pick<AcquireSession, 'options' | 'masterSet' | 'observer'>;
 
 /** A TTL below this may have been meant in seconds. */
 const SECOND_MS = 1000;
@@ -20,7 +16,7 @@ const isRunMarker = (keys: readonly string[]): boolean => keys.some((key) => key
  * again. A single master is never quarantined, so there the limit matters only once more servers are added.
  */
 export function warnIfTtlTooLong(
-  { options, masterSet }: WarningSession,
+  { options, masterSet, observer }: WarningSession,
   context: ContextLike,
   ttlMs: number,
   keys: readonly string[],
@@ -40,11 +36,11 @@ export function warnIfTtlTooLong(
         `${advice}, which ends this warning and keeps such locks safe if you add servers`
       : `${problem} If most masters lose their data or the set of masters changes, the lock may be granted again ` +
         `while it is held. ${advice}. New locks then stop for that long after most masters restart`;
-  masterSet.warnOnce(message, 'long ttl', context, { code: 'ttl-too-long', ttlMs });
+  observer.warnOnce(message, 'long ttl', context, { code: 'ttl-too-long', ttlMs });
 }
 
 export function warnIfTtlTooShort(
-  { options, masterSet }: WarningSession,
+  { options, masterSet, observer }: WarningSession,
   context: ContextLike,
   ttlMs: number,
   keys: readonly string[],
@@ -69,9 +65,9 @@ export function warnIfTtlTooShort(
       'so waiting for one unresponsive master can use up the whole TTL. ' +
       `Use a longer ${setting}, or a shorter options.node_timeout if the masters always reply well within it` +
       (ttlMs < SECOND_MS ? `. ${UNIT_HINT}` : '');
-    masterSet.warnOnce(message, `${setting} below node_timeout`, context, { code: 'ttl-too-short', ttlMs });
+    observer.warnOnce(message, `${setting} below node_timeout`, context, { code: 'ttl-too-short', ttlMs });
   } else {
     const message = `${subject} is unusually short. ${UNIT_HINT}`;
-    masterSet.warnOnce(message, `short ${setting}`, context, { code: 'ttl-too-short', ttlMs });
+    observer.warnOnce(message, `short ${setting}`, context, { code: 'ttl-too-short', ttlMs });
   }
 }

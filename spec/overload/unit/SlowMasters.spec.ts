@@ -25,7 +25,7 @@ describe('SlowMasters', () => {
   /** @param others whether each of the other masters can vote. They all answer promptly */
   function after(replies: readonly Reply[], others: readonly boolean[] = [], quorum = 1): SlowMasters {
     const masters = [master, ...others.map((canVote) => ({ label: 'other', canVote }))];
-    const owner = { warnOnce: (message: string) => void warnings.push(message), probeWrites: probe };
+    const owner = { observer: { warnOnce: (message: string) => void warnings.push(message) }, probeWrites: probe };
     const slowMasters = new SlowMasters(masters, quorum, OPTIONS, owner);
     for (const [sentMs, readMs, wasOverdue = readMs - sentMs > 500] of replies) {
       clock.tick(readMs - performance.now());

@@ -45,8 +45,7 @@ describe('The periodic check of a voting master', () => {
     const masters = [master, new RecordKeeper('B')] as unknown as Master[];
     admission = new Admission(MEMBERSHIP, masters, 0.01, false, 0, {
       isOnlyLooking: false,
-      warnOnce: () => {},
-      warnAboutSettings: () => {},
+      observer: { warnOnce: () => {}, warnAboutSettings: () => {} },
       onRestoringStopped: () => {},
       detectStall,
     });

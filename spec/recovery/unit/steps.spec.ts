@@ -46,8 +46,8 @@ describe('A recovery', () => {
     const masters = [a, b, c] as unknown as Master[];
     store = new GuardStore(MEMBERSHIP, masters, false);
     warnings = [];
-    const warnOnce = (message: string): void => void warnings.push(message);
-    recovery = new Recovery(masters, store, driftFactor, 0, { isOnlyLooking, onRestoringStopped: () => {}, warnOnce });
+    const observer = { warnOnce: (message: string): void => void warnings.push(message), warnAboutSettings: () => {} };
+    recovery = new Recovery(masters, store, driftFactor, 0, { isOnlyLooking, onRestoringStopped: () => {}, observer });
   }
 
   beforeEach(() => {
