@@ -12,8 +12,9 @@
  */
 
 import { MasterError } from '../master/errors';
-import { type Master, MAX_CALL_FACTOR } from '../master/Master';
+import type { Master } from '../master/Master';
 import { isStarting } from '../master/MasterState';
+import { MAX_CALL_FACTOR } from '../master/Resender';
 import { stallSafeTimer } from '../runtime/Timer';
 
 export class ProcessStallGuard {

@@ -12,8 +12,8 @@ export const CONNECTION_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'a script is sent again while its first copy can still arrive',
-    file: 'lib/master/Master.ts',
-    text: '!this.#handshake.isClientKillDenied && ',
+    file: 'lib/master/Resender.ts',
+    text: '!this.handshake.isClientKillDenied && ',
     replacement: '',
     spec: 'spec/connections/unit/resends.spec.ts',
     title: 'is not sent again if CLIENT KILL is denied',
