@@ -4,7 +4,7 @@
  */
 import { printable } from '../contract/printable';
 import { MasterError } from '../master/errors';
-import type { OrphanedLock } from '../master/OrphanedLocks';
+import type { OrphanedLock } from '../master/orphans/OrphanedLocks';
 import { holderIdOf } from '../protocol/token';
 import type { FailedAttempt } from '../quorum/QuorumLock';
 import { hasQuorumHolder } from '../quorum/splitVotes';
@@ -37,7 +37,7 @@ export function discountOrphans(
     orphans[index]?.some(({ token, source }) =>
       vote?.kind === 'taken'
         ? vote.holderId === holderIdOf(token)
-        : vote?.kind === 'none' && source.stateOn?.(index) === 'held',
+        : vote?.kind === 'none' && source.stateOn(index) === 'held',
     ),
   );
   const masterVotes = failure.masterVotes.map((vote, index) =>

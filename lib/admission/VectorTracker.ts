@@ -2,7 +2,7 @@
  * This process's crash vector: the merge of all vectors of its membership that it has read or written. It decides which
  * servers are superseded, and takes their votes away. `crashVector.ts` explains the mechanism.
  */
-import type { Master } from '../master/Master';
+import type { Candidate } from '../master/roles';
 import type { Ballot, CrashVector } from '../protocol/guardRecord';
 import { ballotFor, hasBallot, incarnationOf, newerBallots } from './crashVector';
 import type { GuardReading } from './guardReading';
@@ -10,13 +10,27 @@ import type { MasterId, Membership } from './membership';
 
 type Server = Pick<GuardReading, 'master' | 'guardState'>;
 
+/** For each master, the incarnation with the highest ballot that was seen. It outlives a change of membership. */
+const knownIncarnations = new WeakMap<object, string | undefined>();
+const incarnationCounts = new WeakMap<object, number>();
+
+/** How often this process has learned of a new incarnation of a master. See `quorum/Incarnations.ts`. */
+export function incarnationCountOf(master: object): number {
+  return incarnationCounts.get(master) ?? 0;
+}
+
+/** Call this when a new incarnation becomes known. The votes of rounds in flight may be those of the previous one. */
+export function discardVotesInFlight(master: object): void {
+  incarnationCounts.set(master, incarnationCountOf(master) + 1);
+}
+
 export class VectorTracker {
   #vector: CrashVector = {};
 
   /** @param masters in the order of `membership.members` */
   constructor(
     private readonly membership: Pick<Membership, 'id' | 'prefixScopedId' | 'members'>,
-    private readonly masters: readonly Master[],
+    private readonly masters: readonly Candidate[],
   ) {}
 
   /** The ballot that the server's incarnation has, or would get with its first heartbeat. */
@@ -67,11 +81,11 @@ export class VectorTracker {
       const master = this.masters[this.membership.members.indexOf(masterId)];
       // When discovery changes the membership, the new vector starts empty. A master that stays gets its first ballot
       // there for the incarnation that it already had, and discarding its votes would fail the rounds in flight.
-      const previous = incarnationOf(this.#vector[masterId]) ?? master?.knownIncarnation;
+      const previous = incarnationOf(this.#vector[masterId]) ?? (master && knownIncarnations.get(master));
       this.#vector = { ...this.#vector, [masterId]: ballot };
       if (master === undefined) continue;
-      master.knownIncarnation = incarnationOf(ballot);
-      if (master.knownIncarnation !== previous) master.discardVotesInFlight();
+      knownIncarnations.set(master, incarnationOf(ballot));
+      if (incarnationOf(ballot) !== previous) discardVotesInFlight(master);
     }
     // The connection need not lead to an old server: after a flush, the same server has the new incarnation. The new
     // admission finds out which it is, and drops the connection if the server is indeed superseded.
@@ -80,7 +94,7 @@ export class VectorTracker {
     }
   }
 
-  #idOf(master: Master): MasterId {
+  #idOf(master: Candidate): MasterId {
     return this.membership.members[this.masters.indexOf(master)] ?? '';
   }
 }

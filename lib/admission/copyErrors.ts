@@ -1,6 +1,6 @@
 /** Classifies the errors of a copy, and describes them for the operator. */
 import { isKeySpecific, MasterError } from '../master/errors';
-import type { Master } from '../master/Master';
+import type { Candidate } from '../master/roles';
 
 /**
  * The advice for an operator whose ACL denies a key that a copy cannot leave out. A `key_prefix` helps, but it must be
@@ -15,7 +15,7 @@ const DENIAL_REMEDY =
  * Whether a copy can be tried again on the same connection to its target. If the target itself fails, its `Master` must
  * reconnect. A denial or a key that holds other data is no reason for that, because a new connection would meet it too.
  */
-export function isRetriable(error: unknown, target: Master): error is MasterError {
+export function isRetriable(error: unknown, target: Candidate): error is MasterError {
   if (!(error instanceof MasterError)) return false;
   return error.address !== target.address || error.kind === 'foreign-key' || isAclDenial(error);
 }

@@ -2,7 +2,7 @@
  * One reading of one master's guard record, and what can be concluded from it. No I/O. `GuardStore` makes the readings,
  * and the rules in `membership.ts` and `admissionRules.ts` work on the views that are derived here.
  */
-import type { Master } from '../master/Master';
+import type { Candidate } from '../master/roles';
 import type { RunScript } from '../master/Script';
 import type { ServerInfo } from '../master/ServerInfo';
 import type { Ballot, GuardState, MembershipEntry } from '../protocol/guardRecord';
@@ -21,7 +21,7 @@ import {
 
 /** One connection to a master, on which the handshake has succeeded. */
 export interface AdmissionContext {
-  readonly master: Master;
+  readonly master: Candidate;
   /** What the server said about itself in the handshake. */
   readonly server: ServerInfo;
   /** Runs a script on this connection, whether or not the master is admitted. */
@@ -166,7 +166,7 @@ function heartbeatAges({ guardState, ageTracker }: GuardReading): ReadonlyMap<Me
  * them. Every heartbeat stores this set, so it survives on the peers when the master itself is replaced.
  */
 export function collectReplicatedMembers(
-  masters: readonly Master[],
+  masters: readonly Candidate[],
   readings: readonly GuardReading[],
 ): Readonly<Record<string, string>> {
   const entries = readings.flatMap(({ guardState }) => Object.values(guardState.entries));

@@ -1,4 +1,4 @@
-import type { Master } from '../master/Master';
+import type { Voter } from '../master/roles';
 import type { FencingVerdict } from '../protocol/fencing';
 import { Incarnations } from './Incarnations';
 
@@ -9,7 +9,7 @@ export class FencingProposal {
 
   constructor(
     readonly fencingToken: number,
-    private readonly masters: readonly Master[],
+    private readonly masters: readonly Voter[],
   ) {
     this.#incarnations = new Incarnations(masters);
     this.#verdicts = new Array<FencingVerdict | null>(masters.length).fill(null);
@@ -25,7 +25,7 @@ export class FencingProposal {
   }
 
   /** The masters with one of these verdicts. As in `Votes.countedVotes`, a new incarnation voids a verdict. */
-  mastersThat(...kinds: readonly FencingVerdict['kind'][]): readonly Master[] {
+  mastersThat(...kinds: readonly FencingVerdict['kind'][]): readonly Voter[] {
     return this.masters.filter((_, index) => {
       return kinds.includes(this.#verdicts[index]?.kind ?? 'none') && this.#incarnations.isCurrent(index);
     });

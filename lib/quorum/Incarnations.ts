@@ -4,21 +4,19 @@
  * new one may have copied from the others before our request reached them.
  */
 
-import type { Master } from '../master/Master';
-
-export type Voter = Pick<Master, 'address' | 'incarnationCount'>;
+import { incarnationCountOf } from '../admission/VectorTracker';
 
 /** The incarnations of the masters at the start of a round. */
 export class Incarnations {
   readonly #counts: readonly number[];
 
-  constructor(private readonly masters: readonly Voter[]) {
-    this.#counts = masters.map(({ incarnationCount }) => incarnationCount);
+  constructor(private readonly masters: readonly object[]) {
+    this.#counts = masters.map(incarnationCountOf);
   }
 
   /** Whether the vote of the master with this index counts. */
   isCurrent(index: number): boolean {
-    return this.masters[index]?.incarnationCount === this.#counts[index];
+    return incarnationCountOf(this.masters[index] as object) === this.#counts[index];
   }
 
   /** Whether all votes count, as they usually do. This runs for every reply to a release, so it avoids a callback. */

@@ -17,6 +17,8 @@ import { isStarting } from '../master/MasterState';
 import { MAX_CALL_FACTOR } from '../master/Resender';
 import { stallSafeTimer } from '../runtime/Timer';
 
+type Rechecked = Pick<Master, 'address' | 'state' | 'lastError' | 'revokeAdmission' | 'reportNotVoting'>;
+
 export class ProcessStallGuard {
   /** When to stop waiting for masters that have not replied since a stall, on the monotonic clock. */
   #catchUpDeadlineMs: number | null = null;
@@ -25,7 +27,7 @@ export class ProcessStallGuard {
 
   /** @param hasMissedHeartbeats whether this process's membership has expired since its last heartbeat */
   constructor(
-    private readonly masters: readonly Master[],
+    private readonly masters: readonly Rechecked[],
     private readonly nodeTimeoutMs: number,
     private readonly hasMissedHeartbeats: () => boolean,
   ) {}
@@ -55,7 +57,7 @@ export class ProcessStallGuard {
     return this.masters.some(({ state }) => 'error' in state && this.#recheckErrors.has(state.error));
   }
 
-  #recheck(master: Master): void {
+  #recheck(master: Rechecked): void {
     const maxWaitMs = MAX_CALL_FACTOR * this.nodeTimeoutMs;
     this.#catchUpDeadlineMs = performance.now() + maxWaitMs;
     const error = new MasterError(master.address, 'unadmitted', 'is being rechecked because this process stalled');
@@ -71,6 +73,6 @@ export class ProcessStallGuard {
   }
 }
 
-function isAwaited({ state }: Master): boolean {
+function isAwaited({ state }: Rechecked): boolean {
   return isStarting(state);
 }

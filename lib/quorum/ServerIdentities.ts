@@ -11,15 +11,17 @@ import { MasterError } from '../master/errors';
 import type { Master } from '../master/Master';
 import type { ServerInfo } from '../master/ServerInfo';
 
+type Identified = Pick<Master, 'address' | 'label' | 'endpoint'>;
+
 export class ServerIdentities {
-  readonly #connectedMasters = new Map<string, Master>();
+  readonly #connectedMasters = new Map<string, Identified>();
 
   /**
    * Records that `master` is connected to `server`, until `signal` fires.
    *
    * @throws MasterError if the server is a replica, or if another master is already connected to it
    */
-  register(master: Master, server: ServerInfo, signal: AbortSignal): void {
+  register(master: Identified, server: ServerInfo, signal: AbortSignal): void {
     // If a newer handshake has superseded this one, the entry would never be removed, and the master would be rejected
     // as a duplicate of itself from then on.
     signal.throwIfAborted();
@@ -37,20 +39,20 @@ export class ServerIdentities {
     signal.addEventListener('abort', () => this.#connectedMasters.delete(identity), { once: true });
   }
 
-  isConnectedTo(master: Master, server: ServerInfo): boolean {
+  isConnectedTo(master: Identified, server: ServerInfo): boolean {
     return this.#connectedMasters.get(serverKeyOf(master, server)) === master;
   }
 }
 
 /** The run id identifies a server. The hash tag is added because one cluster node may serve several voting slots. */
-function serverKeyOf({ endpoint }: Master, { runId }: ServerInfo): string {
+function serverKeyOf({ endpoint }: Identified, { runId }: ServerInfo): string {
   return hashTagOf(endpoint) + runId;
 }
 
 /**
  * A replica at a fixed address may be a mistake in the configuration. One that was looked up is a failover in progress.
  */
-function replicaError({ address, endpoint }: Master): MasterError {
+function replicaError({ address, endpoint }: Identified): MasterError {
   const { kind } = endpoint.target;
   if (kind !== 'sentinel' && kind !== 'slot') {
     return new MasterError(address, 'replica', `is a replica; ${FOLLOW_THE_MASTER}`);

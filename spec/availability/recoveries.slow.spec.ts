@@ -9,6 +9,7 @@ import { TTL_MS, type Client } from './Client';
 import { PASSAGES } from './passages';
 import type { Site } from './Site';
 import { describeRow } from './table';
+import type { Candidate } from '../../lib/master/roles';
 
 /** A scan of these takes dozens of pages. */
 const FILL_CACHE = "for page = 1, 20000 do redis.call('SET', 'page:' .. page, 'html') end";
@@ -16,10 +17,10 @@ const FILL_CACHE = "for page = 1, 20000 do redis.call('SET', 'page:' .. page, 'h
 const mastersOf = ({ lock }: Client): readonly Master[] => lock[LIFECYCLE].session?.masterSet.masters ?? [];
 
 /** Holds up every copy in this process, as millions of keys would. None has its claim yet, so each client has its own. */
-function holdUpCopies(site: Site): { readonly targets: ReadonlySet<Master>; readonly release: () => void } {
+function holdUpCopies(site: Site): { readonly targets: ReadonlySet<Candidate>; readonly release: () => void } {
   // eslint-disable-next-line @typescript-eslint/unbound-method
   const { copy } = LockCopier.prototype;
-  const [targets, { passed, open }] = [new Set<Master>(), gate()];
+  const [targets, { passed, open }] = [new Set<Candidate>(), gate()];
   LockCopier.prototype.copy = async function (this: LockCopier, target, ...rest) {
     targets.add(target.master);
     await passed;

@@ -25,7 +25,7 @@ describe('The fallback of a script', () => {
     connection = new Connection(endpointAt(proxies[0]?.port ?? 0), 300, {
       ...passiveOwner(300),
       // The connection of a master that is being prepared is kept when a command is overdue.
-      isBeingPrepared: true,
+      state: () => ({ kind: 'connecting' }),
       onConnected,
     });
     connection.open();

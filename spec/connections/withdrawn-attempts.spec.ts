@@ -5,13 +5,13 @@ import { expect } from 'chai';
 import { createSandbox } from 'sinon';
 import type { RedisLock } from '../../lib';
 import { Handshake } from '../../lib/master/connection/Handshake';
-import { Master as LockMaster } from '../../lib/master/Master';
 import { useServers } from '../support/admission';
 import { addressesOf, collectWarnings, LONG, useLocks } from '../support/locks';
 import type { Master } from '../support/Master';
 import { redisCli } from '../support/redisCli';
 import { TcpProxy } from '../support/TcpProxy';
 import { until } from '../support/until';
+import { Orphans } from '../../lib/master/orphans/Orphans';
 
 async function backUp(master: Master): Promise<void> {
   await master.command('CONFIG', 'SET', 'repl-diskless-sync-delay', 0);
@@ -68,7 +68,7 @@ describe('A master whose connection is replaced between an acquire and its relea
 
   it('is assumed to have an acquire on its way if no reply arrived', async () => {
     const proxy = await TcpProxy.start(firstMaster().port);
-    const addOrphan = sandbox.spy(LockMaster.prototype, 'addOrphan');
+    const addOrphan = sandbox.spy(Orphans.prototype, 'add');
     try {
       const lock = await locks.open({ connections: addressesOf([proxy, ...masters.slice(1)]) });
       await lockAcrossReconnection(

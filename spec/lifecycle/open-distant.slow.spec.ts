@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
 import { restore, stub } from 'sinon';
-import { MasterSet } from '../../lib/quorum/MasterSet';
+import { Admission } from '../../lib/admission/Admission';
 import { thrownBy, useLocks, useMasters, useProxies } from '../support/locks';
 
 describe('An open that times out after masters have answered', () => {
@@ -12,9 +12,9 @@ describe('An open that times out after masters have answered', () => {
 
   // A fixed delay would not reliably let the time run out between the handshake and the admission.
   beforeEach('hold the replies of each master after its handshake', () => {
-    const admit = stub(MasterSet.prototype, 'admit');
-    admit.callsFake(function (this: MasterSet, master, ...rest) {
-      proxies[this.masters.indexOf(master)]?.hold('down');
+    const admit = stub(Admission.prototype, 'admit');
+    admit.callsFake(function (this: Admission, master, ...rest) {
+      proxies.find(({ port }) => master.address.endsWith(`:${port}`))?.hold('down');
       return admit.wrappedMethod.call(this, master, ...rest);
     });
   });

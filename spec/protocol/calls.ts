@@ -2,7 +2,6 @@
  * Builds script calls with the library's own encoders, for the specs that run a script without the rest of the library.
  * Arguments that a spec wrote by hand would stay as they are when an encoder changes, and so hide that change.
  */
-import type { Master } from '../../lib/master/Master';
 import type { RunScript, Script, ScriptArgument } from '../../lib/master/Script';
 import { parseServerInfo } from '../../lib/master/ServerInfo';
 import { withSubstituteRunId } from '../../lib/master/substituteRunId';
@@ -11,7 +10,7 @@ import { encodeExtend, EXTEND, type ExtendRequest } from '../../lib/protocol/ext
 import { encodeWriteFencingToken, WRITE_FENCING_TOKEN } from '../../lib/protocol/fencing';
 import { PROBE_WRITES } from '../../lib/protocol/probeWrites';
 import { readKey } from '../../lib/protocol/readKey';
-import { readLocks } from '../../lib/protocol/readLocks';
+import { type LockSource, readLocks } from '../../lib/protocol/readLocks';
 import { DELETE_ORPHAN, encodeRelease, RELEASE, type ReleaseRequest } from '../../lib/protocol/release';
 import { REPAIR } from '../../lib/protocol/repair';
 import { encodeVerify, VERIFY } from '../../lib/protocol/verify';
@@ -42,11 +41,14 @@ export function captureCall(send: (run: RunScript) => Promise<unknown>): ScriptC
 }
 
 /** The same for a function that sends through a master, which appends the admission proof. */
-function captureOnMaster(send: (master: Master) => Promise<unknown>): ScriptCall {
-  const masterOf = (run: RunScript): Pick<Master, 'run'> => ({
+function captureOnMaster(send: (master: LockSource) => Promise<unknown>): ScriptCall {
+  const masterOf = (run: RunScript): LockSource => ({
+    address: 'a:1',
+    scan: () => Promise.reject(new Error('only scripts are captured')),
+    revokeAdmission: () => {},
     run: (script, numKeys, args) => run(script, args.slice(0, numKeys).map(String), args.slice(numKeys)),
   });
-  return { ...captureCall((run) => send(masterOf(run) as Master)), proof: '' };
+  return { ...captureCall((run) => send(masterOf(run))), proof: '' };
 }
 
 export function acquireCall(command: AcquireCommand): ScriptCall {

@@ -6,7 +6,7 @@ import { subscribe } from 'node:diagnostics_channel';
 import type { Socket } from 'node:net';
 import { Redis } from 'ioredis';
 import { isLockError, RedisLock, Redlock } from '../../lib';
-import { OrphanedLocks } from '../../lib/master/OrphanedLocks';
+import { OrphanedLocks } from '../../lib/master/orphans/OrphanedLocks';
 import type { QuorumLock } from '../../lib/quorum/QuorumLock';
 import { Rounds } from '../../lib/quorum/Rounds';
 import { GENEROUS_TIMEOUTS } from '../support/timeouts';

@@ -1,6 +1,6 @@
 /** A program that releases locks while one of its masters is dead, and prints their real and their estimated memory. */
 import { RedisLock } from '../../lib';
-import { estimateOrphanBytes } from '../../lib/master/OrphanedLocks';
+import { estimateOrphanBytes } from '../../lib/master/orphans/OrphanedLocks';
 import { tokenFactory } from '../../lib/protocol/token';
 import { GENEROUS_TIMEOUTS } from '../support/timeouts';
 import { HOUR_MS } from './mixedCalls';

@@ -1,7 +1,7 @@
 /** The deliberate faults for `oncePer`, `campaign` and `singleFlight`. See `deliberateFaults.ts`. */
 import { type Lease, RedisLock } from '../../lib';
 import { Locker } from '../../lib/api/Locker';
-import { OrphanedLocks } from '../../lib/master/OrphanedLocks';
+import { OrphanedLocks } from '../../lib/master/orphans/OrphanedLocks';
 import { FlightGroup, type Outcome } from '../../lib/recipes/FlightGroup';
 import { RunMarker } from '../../lib/recipes/RunMarker';
 import type { DeliberateFault } from './deliberateFaults';

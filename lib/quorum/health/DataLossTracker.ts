@@ -1,6 +1,7 @@
 /** Detects when so many masters have lost data that held locks may be gone. */
 
 import type { Master } from '../../master/Master';
+import { withoutDigest } from '../../master/MasterState';
 
 /**
  * A holder normally learns of a lost lock at its next renewal, which may be far away or may never come. This tracker
@@ -8,7 +9,7 @@ import type { Master } from '../../master/Master';
  * verification is not repeated, and the holder may not find out before that renewal.
  */
 export class DataLossTracker {
-  /** Each master's `dataIdentity` at its last admission. */
+  /** For each master, a value that changes whenever it may have lost data, as of its last admission. */
   readonly #dataIdentities = new Map<Master, string>();
   /** The masters that have lost data since the leases were last verified. */
   readonly #mastersWithLoss = new Set<Master>();
@@ -18,7 +19,9 @@ export class DataLossTracker {
 
   /** Records that a master is admitted, and returns whether held locks should be verified now. */
   recordAdmission(master: Master): boolean {
-    const { dataIdentity } = master;
+    // Without a proof, only a restart can be detected.
+    const { admissionProof, server } = master;
+    const dataIdentity = admissionProof === '' ? (server?.runId ?? '') : withoutDigest(admissionProof);
     const previous = this.#dataIdentities.get(master) ?? dataIdentity;
     this.#dataIdentities.set(master, dataIdentity);
     if (dataIdentity !== previous) this.#mastersWithLoss.add(master);

@@ -1,24 +1,33 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { MasterError } from '../../../lib/master/errors';
-import type { Master } from '../../../lib/master/Master';
 import { nonVotingState, type MasterState } from '../../../lib/master/MasterState';
 import { ProcessStallGuard } from '../../../lib/quorum/ProcessStallGuard';
 
 const TIMEOUT_MS = 500;
 
+class RecheckedMaster {
+  readonly address = 'm:1';
+  readonly lastError = null;
+  state: MasterState = { kind: 'ready' };
+
+  revokeAdmission(error: MasterError): void {
+    this.state = nonVotingState(error, true);
+  }
+
+  reportNotVoting(): void {}
+}
+
 describe('After a long stall in which a connection has died, acquires', () => {
   let time: SinonFakeTimers;
-  let master: { state: MasterState };
+  let master: RecheckedMaster;
   let guard: ProcessStallGuard;
 
   beforeEach(() => {
     time = useFakeTimers({ toFake: ['performance', 'setTimeout', 'clearTimeout'] });
-    const revokeAdmission = (error: MasterError): void => void (master.state = nonVotingState(error, true));
-    const fake = { state: { kind: 'ready' } as const, revokeAdmission };
-    master = fake;
+    master = new RecheckedMaster();
     let hasStalled = true;
-    guard = new ProcessStallGuard([master as Master], TIMEOUT_MS, () => hasStalled);
+    guard = new ProcessStallGuard([master], TIMEOUT_MS, () => hasStalled);
     guard.detectStall();
     hasStalled = false;
     time.tick(TIMEOUT_MS);
@@ -46,15 +55,9 @@ describe('After a long stall, acquires on several masters', () => {
   afterEach(() => time.restore());
 
   it('count only once the last master has replied, since it may be the only one that knows of another membership', () => {
-    const masters = [0, 1, 2].map(() => {
-      const master = {
-        state: { kind: 'ready' } as MasterState,
-        revokeAdmission: (error: MasterError): void => void (master.state = nonVotingState(error, true)),
-      };
-      return master;
-    });
+    const masters = [0, 1, 2].map(() => new RecheckedMaster());
     let hasStalled = true;
-    const guard = new ProcessStallGuard(masters as Master[], TIMEOUT_MS, () => hasStalled);
+    const guard = new ProcessStallGuard(masters, TIMEOUT_MS, () => hasStalled);
     guard.detectStall();
     hasStalled = false;
 

@@ -2,7 +2,6 @@ import { expect } from 'chai';
 import { spy, useFakeTimers, type SinonFakeTimers } from 'sinon';
 import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
 import { type MasterErrorKind, MasterError } from '../../../lib/master/errors';
-import type { Master } from '../../../lib/master/Master';
 import type { MasterState } from '../../../lib/master/MasterState';
 import { Rediscovery } from '../../../lib/master/topology/Rediscovery';
 
@@ -41,7 +40,7 @@ describe('Rediscovery', () => {
   const rediscover = async (masters: readonly FakeMaster[], ...discovered: readonly string[]) => {
     const lengths: number[] = [];
     const owner = {
-      masters: masters as unknown as readonly Master[],
+      masters: masters,
       onMasterCountChange: (size: number) => lengths.push(size),
       onMastersReplaced: () => {},
     };
@@ -72,7 +71,7 @@ describe('Rediscovery', () => {
 
   it('resumes after fake timers were restored', async () => {
     const unavailable = new FakeMaster('a', { a: 'unreachable' });
-    const masters = [unavailable] as unknown as readonly Master[];
+    const masters = [unavailable];
     const owner = { masters, onMasterCountChange: () => {}, onMastersReplaced: () => {} };
     rediscovery = new Rediscovery(owner, async () => ['b'].map(endpoint));
     rediscovery.update();

@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import { MasterError, type MasterErrorKind } from '../../../lib/master/errors';
-import type { Master } from '../../../lib/master/Master';
 import { INITIAL_LIFECYCLE, transition } from '../../../lib/master/MasterState';
 import type { LockEvent } from '../../../lib/observe/LockEvent';
 import type { Observer } from '../../../lib/observe/Observer';
@@ -12,7 +11,7 @@ describe('The end of a working connection', () => {
     const observer = { emit: (event: LockEvent): void => void events.push(event.kind) } as Observer;
     const ready = transition(INITIAL_LIFECYCLE, { kind: 'ready' });
     const { state } = transition(ready, { kind: 'disconnected', error: new MasterError('m', kind, 'a message') });
-    new StateReporter(observer).update({ state, lastRejection: null } as Master);
+    new StateReporter(observer).update({ label: 'm', state, lastRejection: null });
     return events;
   }
 
@@ -29,7 +28,11 @@ describe('An error that concerns one key', () => {
   function warningsAfter(kind: MasterErrorKind, message: string): number {
     const events: string[] = [];
     const observer = { emit: (event: LockEvent): void => void events.push(event.kind) } as Observer;
-    const master = { state: { kind: 'ready' }, lastRejection: new MasterError('m', kind, message) } as Master;
+    const master = {
+      label: 'm',
+      state: { kind: 'ready' } as const,
+      lastRejection: new MasterError('m', kind, message),
+    };
     new StateReporter(observer).update(master);
     return events.filter((event) => event === 'warning').length;
   }

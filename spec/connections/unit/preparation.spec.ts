@@ -25,7 +25,7 @@ describe('A master', () => {
     const { master, script } = stubbed();
     stubbed().addOrphan();
     script.callsFake(async () => {
-      master.onDisconnected(masterError('unreachable'));
+      stubbed().connectionOwner.onDisconnected(masterError('unreachable'));
       return 1;
     });
     await stubbed().connect();
@@ -146,7 +146,7 @@ describe('A master', () => {
     beforeEach(async () => {
       admit = delayAdmission('proof');
       await stubbed().connect();
-      renewing = stubbed().master.renewProof(PLACEHOLDER_PROOF);
+      renewing = stubbed().connectionOwner.renewProof(PLACEHOLDER_PROOF);
       await nextTick();
     });
 

@@ -7,14 +7,14 @@ describe('A script whose connection is replaced', () => {
 
   describe('because an earlier command has timed out', () => {
     async function voteDuringTimeout(): Promise<unknown> {
-      const { master, script } = stubbed();
+      const { script } = stubbed();
       await stubbed().connect();
       // Only a reconnection shows whether the server allows CLIENT KILL.
       await stubbed().reconnect();
 
       script.onFirstCall().rejects(masterError('timeout', true));
       const voting = stubbed().vote();
-      master.onDisconnected(masterError('timeout'));
+      stubbed().connectionOwner.onDisconnected(masterError('timeout'));
       await nextTick();
       await stubbed().connect();
       return [await voting, script.callCount];
@@ -44,12 +44,12 @@ describe('A script whose connection is replaced', () => {
   });
 
   it('waits beyond its own timeout if it has failed just before the socket closed', async () => {
-    const { master, script, clock } = stubbed();
+    const { script, clock } = stubbed();
     await stubbed().connect();
     script.onFirstCall().rejects(masterError('read-only'));
     const voting = stubbed().vote();
     await clock.tickAsync(1);
-    master.onDisconnected(masterError('read-only'));
+    stubbed().connectionOwner.onDisconnected(masterError('read-only'));
     await clock.tickAsync(1.2 * TIMEOUT_MS);
     await stubbed().connect();
 

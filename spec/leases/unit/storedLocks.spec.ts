@@ -157,7 +157,7 @@ describe('The lock of a lease on the masters', () => {
       await masters.advance(SETTLING_MS);
       const mutex = lock.mutex('key', { ttl: GUARD_MS });
       const absent = (await mutex.session({})).masterSet.masters[2] as Master;
-      const addOrphan = spy(absent, 'addOrphan');
+      const addOrphan = spy(absent.orphans, 'add');
       await masters.run((await masters.run(mutex.acquire())).release({ keepFor }));
       await masters.advance(100);
 
@@ -169,7 +169,7 @@ describe('The lock of a lease on the masters', () => {
     const mutex = lock.mutex('key', { ttl: GUARD_MS });
     const rejecting = (await mutex.session({})).masterSet.masters[2] as Master;
     stub(rejecting, 'run').rejects(new MasterError('m2', 'no-permission', 'denied', { replyCode: 'NOPERM' }));
-    const addOrphan = spy(rejecting, 'addOrphan');
+    const addOrphan = spy(rejecting.orphans, 'add');
     const lease = await masters.run(mutex.acquire());
     await masters.run(lease.release({ keepFor: GUARD_MS / 2 }));
     await masters.advance(100);
@@ -183,9 +183,9 @@ describe('The lock of a lease on the masters', () => {
     await masters.run(lease.release({ keepFor: GUARD_MS / 2 }));
     await masters.advance(100);
     const absent = (await lock.mutex('key').session({})).masterSet.masters[2] as Master;
-    expect(absent.orphansOn(['key'])).to.have.length(0);
+    expect(absent.orphans.cleaner.locks.dueOn(['key'])).to.have.length(0);
     await masters.advance(0.51 * GUARD_MS);
-    expect(absent.orphansOn(['key'])).to.have.length(1);
+    expect(absent.orphans.cleaner.locks.dueOn(['key'])).to.have.length(1);
   });
 
   it('is not deleted as an orphan while it is held, although the reply to its acquire was lost', async () => {

@@ -8,7 +8,6 @@ import {
   membershipExpiryMs,
 } from '../../../lib/admission/membership';
 import { MasterError } from '../../../lib/master/errors';
-import type { Master } from '../../../lib/master/Master';
 import { GONE, GRANTED, participantsOf, type Vote } from '../../../lib/quorum/Votes';
 import { buildEntry, buildView, OTHER, OWN, ownMembership } from '../../support/guardStates';
 
@@ -122,7 +121,7 @@ describe('A master that may waive a joint quorum by its silence', () => {
       address: 'ABCD'.charAt(index),
       vote,
     }));
-    const [, responded] = participantsOf(masterVotes as unknown as readonly Master[], masterVotes);
+    const [, responded] = participantsOf(masterVotes, masterVotes);
 
     expect(responded.map(({ address }) => address)).to.eql(['A', 'B', 'C']);
   });

@@ -20,9 +20,9 @@ export const CONNECTION_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'an orphan is forgotten although a recovery may copy it back',
-    file: 'lib/master/OrphanCleaner.ts',
+    file: 'lib/master/orphans/OrphanCleaner.ts',
     text: "if (typeof reply !== 'number') throw",
-    replacement: "this.orphans.markDeleted(orphan); if (typeof reply !== 'number') throw",
+    replacement: "this.locks.markDeleted(orphan); if (typeof reply !== 'number') throw",
     spec: 'spec/quorum/unit/OrphanCleaner.spec.ts',
     title: 'is deleted again after the recovery',
   },

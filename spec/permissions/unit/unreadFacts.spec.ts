@@ -1,12 +1,12 @@
 import { expect } from 'chai';
 import { takeOverIncarnation } from '../../../lib/admission/incarnation';
-import type { Master } from '../../../lib/master/Master';
 import { parseServerInfo } from '../../../lib/master/ServerInfo';
 import type { GuardRecord } from '../../../lib/protocol/guardScripts';
 import { warnAboutServer } from '../../../lib/quorum/health/serverWarnings';
 import { ServerIdentities } from '../../../lib/quorum/ServerIdentities';
 import { RecordKeeper } from '../../recovery/unit/RecordKeeper';
 import { buildGuardState } from '../../support/guardStates';
+import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
 
 describe('An incarnation that a process without INFO has started', () => {
   // The server started between 100 s and 101 s on its clock, which now shows 500.5 s.
@@ -41,7 +41,7 @@ describe('An incarnation that a process without INFO has started', () => {
 });
 
 describe('A message about a server', () => {
-  const master = { label: 'A', endpoint: { target: { kind: 'sentinel' } } } as Master;
+  const master = { address: 'a:1', label: 'A', endpoint: { target: { kind: 'sentinel' } } as MasterEndpoint };
 
   for (const [source, info, isKnown, reason] of [
     ['INFO is denied', null, false, 'without INFO'],

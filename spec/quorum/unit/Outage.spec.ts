@@ -2,7 +2,6 @@ import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { CallBudget } from '../../../lib/acquire/CallBudget';
 import { type MasterErrorKind, MasterError } from '../../../lib/master/errors';
-import type { Master } from '../../../lib/master/Master';
 import { canVote, type MasterState, nonVotingState } from '../../../lib/master/MasterState';
 import { Outage } from '../../../lib/quorum/Outage';
 import { MAX_BACKOFF_MS } from '../../../lib/runtime/Backoff';
@@ -11,9 +10,20 @@ import { BUDGET_OPTIONS } from '../../support/budgets';
 const LIMIT_MS = 3_000;
 const NODE_TIMEOUT_MS = 500;
 
+class FakeHealth {
+  readonly address = 'a:1';
+  lastError: MasterError | null = null;
+  state: MasterState = { kind: 'ready' };
+  lastRejection: MasterError | null = null;
+
+  get canVote(): boolean {
+    return canVote(this);
+  }
+}
+
 describe('Outage and CallBudget', () => {
   let clock: SinonFakeTimers;
-  let masters: { state: MasterState; lastRejection: MasterError | null }[];
+  let masters: FakeHealth[];
   let outage: Outage;
 
   const fail = (count: number, kind: MasterErrorKind = 'unreachable'): void => {
@@ -35,9 +45,8 @@ describe('Outage and CallBudget', () => {
 
   beforeEach(() => {
     clock = useFakeTimers({ toFake: ['performance'] });
-    masters = Array.from({ length: 3 }, () => ({ state: { kind: 'ready' }, lastRejection: null }));
-    for (const master of masters) Object.defineProperty(master, 'canVote', { get: () => canVote(master) });
-    outage = new Outage(masters as unknown as readonly Master[], 2);
+    masters = Array.from({ length: 3 }, () => new FakeHealth());
+    outage = new Outage(masters, 2);
   });
   afterEach(() => {
     clock.restore();

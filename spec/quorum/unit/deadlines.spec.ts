@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import { stub } from 'sinon';
-import type { Master } from '../../../lib/master/Master';
 import { ROUND_LIMIT_MS } from '../../../lib/storage/constants';
 import type { AttemptResult, ExtendResult } from '../../../lib/quorum/QuorumLock';
 import { Rounds } from '../../../lib/quorum/Rounds';
@@ -18,11 +17,11 @@ describe('A slow round', () => {
   let nowMs: number;
 
   beforeEach(() => {
-    masters = [new FakeMaster('a'), new FakeMaster('b'), new FakeMaster('c')];
+    masters = [new FakeMaster('a', 0), new FakeMaster('b', 1), new FakeMaster('c', 2)];
     nowMs = 0;
     const clock = { monotonicMs: () => nowMs, wallMs: () => nowMs };
     const settings = { driftFactor: 0.01, nodeTimeoutMs: 0, owner: 'us' };
-    rounds = new Rounds(masters as unknown as readonly Master[], 2, settings, false, clock, () => true);
+    rounds = new Rounds(masters, 2, settings, false, clock, () => true);
   });
 
   /** Delays the replies of these masters to a round. */

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { MasterError } from '../../../lib/master/errors';
 import { masterError, useStubbedMaster } from '../../connections/unit/StubbedMaster';
 import { LONG } from '../../support/until';
+import { releasedLock } from '../../support/releasedLock';
 
 const DENIED = new MasterError('master', 'no-permission', 'NOPERM No permissions to access a key');
 const BUSY = masterError('unexpected');
@@ -26,11 +27,11 @@ describe('The deletions that a master rejects', () => {
   /** Adds orphans on a key, and lets the master reject each of them. */
   async function reject(key: string, count: number, error: MasterError, isCopy = false): Promise<void> {
     const { master, clock, script } = stubbed();
-    const source = { isReleasedEverywhere: false, onOrphanDeleted: () => {} };
+    const source = releasedLock();
     const orphan = { keys: [key], isReleased: () => true, source, isCopy };
     errors.set(key, error);
     for (let index = 0; index < count; index += 1)
-      master.addOrphan({ ...orphan, token: `${key} ${index}` }, LONG, { hasRun: true });
+      master.orphans.add({ ...orphan, token: `${key} ${index}` }, LONG, { hasRun: true });
     await clock.tickAsync(1_000);
     script.resetHistory();
   }
@@ -53,7 +54,7 @@ describe('The deletions that a master rejects', () => {
     it(`are all repeated by close, for ${name}`, async () => {
       await reject('key', 200, BUSY, isCopy);
       errors.clear();
-      await stubbed().master.deleteOrphans(0);
+      await stubbed().master.orphans.cleaner.deleteNow(0);
       expect(deletedCount).to.equal(200);
     });
   }
@@ -101,14 +102,14 @@ describe('The deletions that a master rejects', () => {
     const { master, clock } = stubbed();
     await reject('key', 1, BUSY);
     errors.clear();
-    master.deleteOrphanFirst('key 0');
+    master.orphans.cleaner.deleteFirst('key 0');
     await clock.tickAsync(0);
-    expect([deletedCount, master.orphansOn(['key'])]).to.eql([1, []]);
+    expect([deletedCount, master.orphans.cleaner.locks.dueOn(['key'])]).to.eql([1, []]);
   });
 
   it('do not include those that have timed out, which are all repeated before the next vote', async () => {
     await reject('key', 100, masterError('timeout', true), true);
-    await stubbed().master.deleteOrphans(0);
+    await stubbed().master.orphans.cleaner.deleteNow(0);
     errors.clear();
     await stubbed().reconnect();
     expect(deletedCount).to.equal(100);
@@ -118,6 +119,6 @@ describe('The deletions that a master rejects', () => {
     const { master, clock } = stubbed();
     await reject('key', 2_000, BUSY);
     await clock.tickAsync(LONG);
-    expect([clock.countTimers(), master.orphansOn(['key'])]).to.eql([0, []]);
+    expect([clock.countTimers(), master.orphans.cleaner.locks.dueOn(['key'])]).to.eql([0, []]);
   });
 });

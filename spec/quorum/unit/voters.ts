@@ -1,6 +1,6 @@
-import type { Voter } from '../../../lib/quorum/Incarnations';
+import type { Participant } from '../../../lib/admission/Admission';
 
 /** Masters with these addresses, as far as `Votes` needs them. */
-export function votersAt(addresses: readonly string[]): readonly Voter[] {
-  return addresses.map((address) => ({ address, incarnationCount: 0 }));
+export function votersAt(addresses: readonly string[]): readonly Participant[] {
+  return addresses.map((address) => ({ address }));
 }

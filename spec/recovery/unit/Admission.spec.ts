@@ -1,9 +1,8 @@
 import { expect } from 'chai';
-import { type SinonFakeTimers, spy, stub, useFakeTimers } from 'sinon';
+import { type SinonFakeTimers, stub, useFakeTimers } from 'sinon';
 import { Admission } from '../../../lib/admission/Admission';
 import { ballotFor } from '../../../lib/admission/crashVector';
 import { heartbeatIntervalMs } from '../../../lib/admission/membership';
-import type { Master } from '../../../lib/master/Master';
 import { encodeGuardState } from '../../../lib/protocol/guardRecord';
 import { TIMERS } from '../../support/fakeTimers';
 import { buildGuardState, OWN, ownMembership } from '../../support/guardStates';
@@ -14,9 +13,7 @@ const PREFIX = 'prefix';
 const MEMBERSHIP = { ...ownMembership('AB'), prefixScopedId: PREFIX };
 
 class VotingMaster extends RecordKeeper {
-  admissionProof = '';
-  readonly refreshAdmission = spy();
-  readonly checkForReplicas = async (): Promise<boolean> => false;
+  override refreshAdmission = stub<[], Promise<void>>();
 }
 
 describe('The periodic check of a voting master', () => {
@@ -42,7 +39,7 @@ describe('The periodic check of a voting master', () => {
     clock = useFakeTimers({ toFake: [...TIMERS, 'performance', 'hrtime', 'Date'], now: CLOCK_MS });
     detectStall.returns(false);
     master = new VotingMaster('A');
-    const masters = [master, new RecordKeeper('B')] as unknown as Master[];
+    const masters = [master, new RecordKeeper('B')];
     admission = new Admission(MEMBERSHIP, masters, 0.01, false, 0, {
       isOnlyLooking: false,
       observer: { warnOnce: () => {}, warnAboutSettings: () => {} },

@@ -4,7 +4,6 @@ import { ballotFor } from '../../../lib/admission/crashVector';
 import type { GuardReading } from '../../../lib/admission/guardReading';
 import { GuardStore } from '../../../lib/admission/GuardStore';
 import { hostTimestamp } from '../../../lib/admission/hostClock';
-import type { Master } from '../../../lib/master/Master';
 import { parseServerInfo } from '../../../lib/master/ServerInfo';
 import {
   decodeGuardState,
@@ -14,6 +13,7 @@ import {
   type MembershipEntry,
 } from '../../../lib/protocol/guardRecord';
 import { buildEntry, buildGuardState, LEGACY, OTHER, OWN, ownMembership } from '../../support/guardStates';
+import { RecordKeeper } from './RecordKeeper';
 
 const MASTER_CLOCK_MS = 91_000;
 
@@ -28,12 +28,7 @@ interface Fixture {
 async function read(overrides: Partial<GuardState>): Promise<Fixture> {
   const stored = encodeGuardState(buildGuardState(overrides));
   const runScript = sinon.stub().resolves([MASTER_CLOCK_MS, '2', stored, null, null, null, null, null]);
-  const master = {
-    address: 'a:1',
-    state: { kind: 'ready' },
-    updateProof: sinon.stub(),
-    discardVotesInFlight: sinon.stub(),
-  } as unknown as Master;
+  const master = new RecordKeeper('a:1');
   const server = parseServerInfo('run_id:run\r\n', 1, null);
   const store = new GuardStore(ownMembership('A'), [master], false);
   const reading = await store.refresh({

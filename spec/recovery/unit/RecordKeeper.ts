@@ -1,17 +1,23 @@
 import type { AdmissionContext } from '../../../lib/admission/guardReading';
-import type { Master } from '../../../lib/master/Master';
+import { MasterError } from '../../../lib/master/errors';
+import type { MasterState } from '../../../lib/master/MasterState';
+import type { Candidate } from '../../../lib/master/roles';
 import { parseServerInfo, type ServerInfo } from '../../../lib/master/ServerInfo';
 import { decodeGuardState, type GuardState, type MembershipEntry } from '../../../lib/protocol/guardRecord';
 import { READ_GUARD } from '../../../lib/protocol/guardScripts';
 import { buildEntry } from '../../support/guardStates';
+import { endpointAt } from '../../support/endpointAt';
 
 /** The time on the clock of every {@link RecordKeeper}. */
 export const CLOCK_MS = 1_000_000;
 
 /** A master that has nothing but a guard record. */
-export class RecordKeeper {
-  readonly state = { kind: 'ready' };
-  readonly endpoint = { db: 0 };
+export class RecordKeeper implements Candidate {
+  state: MasterState = { kind: 'ready' };
+  admissionProof = '';
+  readonly label = 'a record keeper';
+  readonly guardKey = 'guard';
+  readonly endpoint = endpointAt(1);
   stateText = '';
   format1RunId: string | null = null;
   format1Entry: string | null = null;
@@ -28,10 +34,14 @@ export class RecordKeeper {
     return decodeGuardState(this.stateText);
   }
 
+  enter(kind: MasterState['kind']): void {
+    this.state = { kind, error: new MasterError(this.address, 'unreachable', kind) };
+  }
+
   /** @param signal fires when the connection is lost */
   connect(signal = new AbortController().signal): AdmissionContext {
     return {
-      master: this as unknown as Master,
+      master: this,
       server: { ...parseServerInfo('run_id:run\r\n', 1, null), ...this.server },
       runScript: this.runScript,
       signal,
@@ -53,7 +63,11 @@ export class RecordKeeper {
   };
 
   updateProof(): void {}
-  discardVotesInFlight(): void {}
+  revokeAdmission(): void {}
+  refreshAdmission = async (): Promise<void> => {};
+  checkForReplicas = async (): Promise<boolean> => false;
+  run = (): Promise<unknown> => Promise.reject(new Error('a record keeper has no locks'));
+  scan = this.run;
   restartAdmission(): void {}
   reconnect(): void {}
   reportNotVoting(): void {}

@@ -2,7 +2,6 @@ import { expect } from 'chai';
 import { GuardStore } from '../../../lib/admission/GuardStore';
 import { hostTimestamp } from '../../../lib/admission/hostClock';
 import { LockCopier } from '../../../lib/admission/LockCopier';
-import type { Master } from '../../../lib/master/Master';
 import type { RunScript } from '../../../lib/master/Script';
 import { GUARD_KEY } from '../../../lib/storage/constants';
 import { decodeClaim, encodeClaim, encodeGuardState } from '../../../lib/protocol/guardRecord';
@@ -48,7 +47,7 @@ describe('The copy claim', () => {
 
   it('does not make the process that has taken it over give up on its own copy', async () => {
     const target = new RecordKeeper('A');
-    const store = new GuardStore(ownMembership('AB'), [target] as unknown as Master[], false);
+    const store = new GuardStore(ownMembership('AB'), [target], false);
     const renewedAt = hostTimestamp();
     target.stateText = encodeGuardState(buildGuardState());
     target.claim = encodeClaim({ processId: crypto.randomUUID(), stepMs: 0, renewedAt, firstTriedAtMs: CLOCK_MS / 2 });
@@ -64,7 +63,7 @@ describe('The copy claim', () => {
   for (const isTrial of [false, true]) {
     it(`counts as an attempt only for a real copy, and this is ${isTrial ? 'a trial' : 'one'}`, async () => {
       const target = new RecordKeeper('A');
-      const store = new GuardStore(ownMembership('AB'), [target] as unknown as Master[], false);
+      const store = new GuardStore(ownMembership('AB'), [target], false);
       target.stateText = encodeGuardState(buildGuardState());
       const reading = await store.refresh(target.connect());
       await new LockCopier().copy(

@@ -1,10 +1,10 @@
 import { expect } from 'chai';
 import sinon from 'sinon';
 import { ballotFor, incarnationOf, mergeVectors } from '../../../lib/admission/crashVector';
-import { VectorTracker } from '../../../lib/admission/VectorTracker';
-import type { Master } from '../../../lib/master/Master';
+import { incarnationCountOf, VectorTracker } from '../../../lib/admission/VectorTracker';
 import type { CrashVector } from '../../../lib/protocol/guardRecord';
 import { buildGuardState, OWN, ownMembership } from '../../support/guardStates';
+import { RecordKeeper } from './RecordKeeper';
 
 const OLD = ballotFor(undefined, 'old', 9_000);
 const NEW = ballotFor(OLD, 'new', 10_000);
@@ -29,33 +29,36 @@ describe('A ballot', () => {
 });
 
 describe('VectorTracker', () => {
-  const stubs = { discardVotesInFlight: sinon.stub(), restartAdmission: sinon.stub() };
-  const master = { ...stubs } as unknown as Master;
+  let master: RecordKeeper;
+  let restartAdmission: sinon.SinonSpy;
+  /** How often the votes in flight were discarded, not counting the first merge. */
+  const discardCount = (): number => incarnationCountOf(master) - 1;
   const serverWith = (incarnation: string, vector: CrashVector): Parameters<VectorTracker['isCurrent']>[0] => {
     return { master, guardState: buildGuardState({ incarnation, vectors: { [OWN]: vector } }) };
   };
   let tracker: VectorTracker;
   beforeEach(() => {
+    master = new RecordKeeper('A');
+    restartAdmission = sinon.spy(master, 'restartAdmission');
     tracker = new VectorTracker(ownMembership('A'), [master]);
     tracker.merge({ A: OLD }, []);
-    for (const stub of Object.values(stubs)) stub.resetHistory();
   });
 
   it('keeps the votes in flight if a new membership finds the incarnation that was already known', () => {
     new VectorTracker(ownMembership('A'), [master]).merge({ A: OLD }, []);
-    expect(stubs.discardVotesInFlight.callCount).to.equal(0);
+    expect(discardCount()).to.equal(0);
 
     new VectorTracker(ownMembership('A'), [master]).merge({ A: NEW }, []);
-    expect(stubs.discardVotesInFlight.callCount).to.equal(1);
+    expect(discardCount()).to.equal(1);
   });
 
   it('takes the vote from a server as soon as it learns of a later incarnation', () => {
     const server = serverWith('old', { A: OLD });
     tracker.merge({ A: OLD }, [server]);
-    expect([stubs.discardVotesInFlight.callCount, stubs.restartAdmission.callCount]).to.deep.equal([0, 0]);
+    expect([discardCount(), restartAdmission.callCount]).to.deep.equal([0, 0]);
 
     tracker.merge({ A: NEW }, [server]);
-    expect([stubs.discardVotesInFlight.callCount, stubs.restartAdmission.callCount]).to.deep.equal([1, 1]);
+    expect([discardCount(), restartAdmission.callCount]).to.deep.equal([1, 1]);
     expect(tracker.isSuperseded(server)).to.equal(true);
   });
 

@@ -6,7 +6,6 @@ import type { GuardReading } from '../../../lib/admission/guardReading';
 import { GuardStore } from '../../../lib/admission/GuardStore';
 import { hostTimestamp } from '../../../lib/admission/hostClock';
 import type { MasterView, Membership } from '../../../lib/admission/membership';
-import type { Master } from '../../../lib/master/Master';
 import { encodeGuardState, type GuardState } from '../../../lib/protocol/guardRecord';
 import { buildGuardState, LEGACY, OTHER, OWN, ownMembership } from '../../support/guardStates';
 import { CLOCK_MS, entryOfAge, RecordKeeper } from './RecordKeeper';
@@ -21,7 +20,7 @@ describe('The guard record of a master', () => {
   let store: GuardStore;
 
   function newStore(overrides: Partial<Membership> = {}): GuardStore {
-    return new GuardStore({ ...ownMembership('AB'), ...overrides }, [a, b] as unknown as Master[], false);
+    return new GuardStore({ ...ownMembership('AB'), ...overrides }, [a, b], false);
   }
 
   beforeEach(() => {

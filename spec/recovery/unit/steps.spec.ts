@@ -12,7 +12,6 @@ import { hostTimestamp } from '../../../lib/admission/hostClock';
 import { type CopyScope, LockCopier } from '../../../lib/admission/LockCopier';
 import { Recovery } from '../../../lib/admission/Recovery';
 import { MasterError } from '../../../lib/master/errors';
-import type { Master } from '../../../lib/master/Master';
 import { ROUND_LIMIT_MS } from '../../../lib/storage/constants';
 import {
   encodeClaim,
@@ -43,7 +42,7 @@ describe('A recovery', () => {
   let warnings: string[];
 
   function startProcess(driftFactor = 0.01, isOnlyLooking = false): void {
-    const masters = [a, b, c] as unknown as Master[];
+    const masters = [a, b, c];
     store = new GuardStore(MEMBERSHIP, masters, false);
     warnings = [];
     const observer = { warnOnce: (message: string): void => void warnings.push(message), warnAboutSettings: () => {} };
@@ -102,7 +101,7 @@ describe('A recovery', () => {
 
   describe('does not bootstrap empty masters', () => {
     it('before it has read a peer that is still connecting', async () => {
-      c.state.kind = 'connecting';
+      c.enter('connecting');
       await read(b);
       expect(await step()).to.eql([]);
 
@@ -114,14 +113,14 @@ describe('A recovery', () => {
       const connection = new AbortController();
       await Promise.all([read(b), read(c, connection.signal)]);
       connection.abort();
-      c.state.kind = 'connecting';
+      c.enter('connecting');
 
       expect(await step()).to.eql([]);
     });
 
     it('in a process that only looks, while a master that may know of their locks is missing', async () => {
       startProcess(0.01, true);
-      c.state.kind = 'unavailable';
+      c.enter('unavailable');
       await read(b);
       expect(await step()).to.eql([]);
 
@@ -223,12 +222,12 @@ describe('A recovery', () => {
 
     it('lets nobody wait for a trial copy that takes long, because it may be in vain', async () => {
       admit(c, [PREFIX]);
-      a.state.kind = 'recovering';
+      a.enter('recovering');
       const isRestoring: boolean[] = [];
       copy.callsFake(async (_target, _scope, _sources, onProgress: (count: number) => void) => {
-        isRestoring.push(recovery.isRestoring(a as unknown as Master));
+        isRestoring.push(recovery.isRestoring(a));
         onProgress(0);
-        isRestoring.push(recovery.isRestoring(a as unknown as Master));
+        isRestoring.push(recovery.isRestoring(a));
         return true;
       });
       await step();
@@ -250,13 +249,13 @@ describe('A recovery', () => {
     ] as const) {
       it(`is still in progress after a denial has limited its ${title} to our key prefix`, async () => {
         admit(c, [entryId]);
-        a.state.kind = 'recovering';
+        a.enter('recovering');
         copy.rejects(KEY_DENIAL);
         await step();
-        expect(recovery.isRestoring(a as unknown as Master)).to.equal(true);
+        expect(recovery.isRestoring(a)).to.equal(true);
 
         await step();
-        expect(recovery.isRestoring(a as unknown as Master)).to.equal(false);
+        expect(recovery.isRestoring(a)).to.equal(false);
       });
     }
 
@@ -388,11 +387,11 @@ describe('A recovery', () => {
 
     it('waits for a source that is still in its own admission, and then copies all locks', async () => {
       admit(c);
-      c.state.kind = 'connecting';
+      c.enter('connecting');
       await read(c);
       expect(await step()).to.eql([]);
 
-      c.state.kind = 'ready';
+      c.enter('ready');
       expect(await step()).to.eql([OWN]);
       expect(copy.lastCall.args[2]).to.have.members([b, c]);
     });
@@ -493,7 +492,7 @@ describe('A recovery', () => {
       await writeHeartbeat();
       const state = a.guardState as GuardState;
       const entry = state.entries[OWN] as MembershipEntry;
-      a.state.kind = 'connecting';
+      a.enter('connecting');
       const isWrittenWithReceiptAt = async (masterClockMs: number): Promise<boolean> => {
         const heartbeatReceipt = { ...entry.heartbeatReceipt, masterClockMs };
         setState(a, { ...state, entries: { [OWN]: { ...entry, heartbeatReceipt } } });

@@ -8,16 +8,19 @@
 
 import { OrphanIndex } from './OrphanIndex';
 
-/** The part of a `QuorumLock` that its orphans refer to. */
-interface OrphanSource {
-  /** Whether the release goes to every master, because a recovery may have copied the lock to any of them. */
+/** The part of a `QuorumLock` that its orphans refer to. That class explains the members. */
+export interface OrphanSource {
+  readonly keys: readonly string[];
+  readonly token: string;
+  readonly previousTokens: readonly string[];
+  readonly createdAtMs: number;
+  readonly longestTtlMs: number;
+  readonly keptUntilMs: number;
+  readonly wasRetried: boolean;
   readonly isReleasedEverywhere: boolean;
-  readonly keptUntilMs?: number;
-  /** `held` if the master with this index is known to have granted the lock. */
-  stateOn?(index: number): string | undefined;
-  /** Calls back when the lock is next released, rolled back or handed over. */
-  onceReleased?(master: object, callback: () => void): void;
-  /** Informs a release in flight that the lock was still on this master. */
+  stateOn(index: number): 'pending' | 'held' | 'absent' | 'unknown';
+  mustDeleteOn(index: number): () => boolean;
+  onceReleased(master: object, callback: () => void): void;
   onOrphanDeleted(address: string): void;
 }
 
@@ -77,7 +80,7 @@ const FIRST_SWEEP_BYTES = 512 * 1024;
 
 /** How much longer an orphan has to stay because of a `keepFor`. Until then, its deletion only shortens it. */
 export function remainingKeepMs({ source }: OrphanedLock): number {
-  return Math.max(0, Math.ceil((source.keptUntilMs ?? -Infinity) - performance.now()));
+  return Math.max(0, Math.ceil(source.keptUntilMs - performance.now()));
 }
 
 /** How much an orphan counts towards the limit on memory. */

@@ -1,13 +1,13 @@
 /** Deletes the orphaned locks of one master: before the master becomes ready, and with backoff while it is ready. */
 
-import { Backoff } from '../runtime/Backoff';
-import { idleClockMs, SlowStart } from '../runtime/SlowStart';
-import { Timer } from '../runtime/Timer';
-import type { ServerConnection } from './ServerConnection';
-import { concernsOneKey, handlingOf, isKeySpecific, type MasterError, notAdmittedError } from './errors';
-import type { MasterState } from './MasterState';
+import { Backoff } from '../../runtime/Backoff';
+import { idleClockMs, SlowStart } from '../../runtime/SlowStart';
+import { Timer } from '../../runtime/Timer';
+import type { ServerConnection } from '../ServerConnection';
+import { concernsOneKey, handlingOf, isKeySpecific, type MasterError, notAdmittedError } from '../errors';
+import type { MasterState } from '../MasterState';
 import { type DueOrphan, OrphanedLocks, remainingKeepMs } from './OrphanedLocks';
-import type { Script } from './Script';
+import type { Script } from '../Script';
 
 /** The most deletions per round trip. A long pipeline would make the votes behind it time out. */
 const BATCH_SIZE = 128;
@@ -28,7 +28,7 @@ const RETRIES_PER_PASS = 8;
 const RETRIES_PER_SUCCESS = 2;
 
 /** What the cleaner needs from its master. */
-interface OrphanHost {
+export interface OrphanHost {
   readonly state: MasterState;
   readonly admissionProof: string;
   readonly timeoutMs: number;
@@ -36,7 +36,7 @@ interface OrphanHost {
 }
 
 export class OrphanCleaner {
-  readonly orphans = new OrphanedLocks();
+  readonly locks = new OrphanedLocks();
   /** The timer of the next background pass. It stays set while that pass runs, so that no second one is scheduled. */
   #timer: Timer | null = null;
   readonly #backoff = new Backoff();
@@ -67,7 +67,7 @@ export class OrphanCleaner {
    */
   async deleteBeforeReady(): Promise<void> {
     // A lasting rejection leaves any number of possible copies, which must not hold up the vote.
-    this.orphans.queueRejected(Infinity, RETRIES_PER_PASS);
+    this.locks.queueRejected(Infinity, RETRIES_PER_PASS);
     for (let pass = 1; pass <= MAX_PASSES_BEFORE_READY; pass += 1) {
       await this.#runPass(false).catch((error: MasterError) => {
         // An error about one lock's keys, such as an ACL denial, does not stop the master from voting on other locks.
@@ -75,23 +75,23 @@ export class OrphanCleaner {
         this.#hasFailedBeforeVote = true;
         throw error;
       });
-      if (!this.orphans.hasDue) break;
+      if (!this.locks.hasDue) break;
     }
     this.#hasFailedBeforeVote = false;
   }
 
   /** Runs one pass now if the master is ready, and more for its unlikely locks until the deadline. Ignores errors. */
   async deleteNow(deadlineMs: number): Promise<void> {
-    this.orphans.queueRejected(Infinity);
+    this.locks.queueRejected(Infinity);
     while (this.#hasWork()) {
       await this.#runPass(true).catch(() => {});
-      if (!this.orphans.hasUnlikely || performance.now() >= deadlineMs) return;
+      if (!this.locks.hasUnlikely || performance.now() >= deadlineMs) return;
     }
   }
 
   /** Sends the deletion of one orphan now if the master is ready. If that fails, a later pass repeats it. */
   deleteFirst(token: string): void {
-    const orphan = this.orphans.findDue(token);
+    const orphan = this.locks.findDue(token);
     if (orphan !== undefined && this.master.state.kind === 'ready') void this.#delete(orphan, false, []);
   }
 
@@ -108,7 +108,7 @@ export class OrphanCleaner {
   }
 
   #hasWork(): boolean {
-    return this.master.state.kind === 'ready' && this.orphans.hasDue;
+    return this.master.state.kind === 'ready' && this.locks.hasDue;
   }
 
   #startSlowly(): SlowStart {
@@ -117,7 +117,7 @@ export class OrphanCleaner {
 
   #runScheduledPass(): void {
     this.#startSlowly();
-    this.orphans.queueRejected(RETRIES_PER_PASS);
+    this.locks.queueRejected(RETRIES_PER_PASS);
     this.#runPass(false)
       .then(
         () => this.#backoff.reset(),
@@ -142,17 +142,17 @@ export class OrphanCleaner {
   async #runPass(isUrgent: boolean): Promise<void> {
     let firstError: MasterError | undefined;
     const batchSize = (): number => (isUrgent ? BATCH_SIZE : (this.#slowStart?.limit ?? BATCH_SIZE));
-    this.orphans.queueUnlikely(batchSize());
+    this.locks.queueUnlikely(batchSize());
     const isReady = this.master.state.kind === 'ready';
     const isPaced = isReady || this.#hasFailedBeforeVote;
-    let remaining = this.orphans.size;
+    let remaining = this.locks.size;
     while (remaining > 0) {
       const limit = isPaced ? batchSize() : BATCH_SIZE;
-      const batch = this.orphans.nextDue(Math.min(remaining, limit));
+      const batch = this.locks.nextDue(Math.min(remaining, limit));
       if (batch.length === 0) break;
       remaining -= limit;
       const errors = await this.#deleteBatch(batch, isUrgent);
-      this.orphans.queueRejected(RETRIES_PER_SUCCESS * (batch.length - errors.length));
+      this.locks.queueRejected(RETRIES_PER_SUCCESS * (batch.length - errors.length));
 
       // Stop if the connection was lost. A deletion on the next connection is only final once the handshake has killed
       // this one, because an acquire could otherwise still arrive after it. Before the vote, also stop if the master
@@ -161,7 +161,7 @@ export class OrphanCleaner {
       if (fatalError !== undefined) throw fatalError;
       firstError ??= errors[0];
     }
-    if (!this.orphans.hasDue) this.#slowStart = null;
+    if (!this.locks.hasDue) this.#slowStart = null;
     if (firstError !== undefined) throw firstError;
   }
 
@@ -189,13 +189,13 @@ export class OrphanCleaner {
       });
       // Keep the orphan if the master has lost data, because its recovery may copy the lock back from another master.
       if (typeof reply !== 'number') throw notAdmittedError(this.connection.address);
-      this.orphans.markDeleted(orphan);
+      this.locks.markDeleted(orphan);
       this.onDeleted(orphan, reply);
     } catch (cause) {
       const error = cause as MasterError;
       errors.push(error);
-      if (handlingOf(error.kind) === 'keep') this.orphans.markRejected(orphan, concernsOneKey(error));
-      else this.orphans.postpone(orphan);
+      if (handlingOf(error.kind) === 'keep') this.locks.markRejected(orphan, concernsOneKey(error));
+      else this.locks.postpone(orphan);
     }
   }
 }

@@ -7,8 +7,11 @@
  * releases are repeated on the new primary.
  */
 
-import type { Master } from '../master/Master';
-import type { QuorumLock } from './QuorumLock';
+import type { MasterEndpoint } from '../../config/MasterEndpoint';
+import type { ServerInfo } from '../ServerInfo';
+import type { OrphanSource } from './OrphanedLocks';
+
+export type ReleaseHost = { readonly endpoint: MasterEndpoint; readonly server: ServerInfo | null };
 
 /**
  * Sentinel takes about 1 s to notice a promotion, and polling takes another second to notice the Sentinel's verdict.
@@ -26,30 +29,30 @@ const MAX_UNREPLICATED_GENERATION_SIZE = 100;
 
 /** Keeps two generations and drops the older one as a whole, so that recording a release needs no timer or search. */
 export class RecentReleases {
-  #previous: QuorumLock[] = [];
-  #current: QuorumLock[] = [];
+  #previous: OrphanSource[] = [];
+  #current: OrphanSource[] = [];
   #currentSinceMs = -Infinity;
 
-  constructor(private readonly master: Pick<Master, 'isBehindSentinels' | 'server'>) {}
+  constructor(private readonly master: ReleaseHost) {}
 
-  add(quorumLock: QuorumLock, nowMs: number): void {
+  add(source: OrphanSource, nowMs: number): void {
     const maxSize = this.#isReplicated() ? MAX_GENERATION_SIZE : MAX_UNREPLICATED_GENERATION_SIZE;
     if (nowMs - this.#currentSinceMs >= RETENTION_MS || this.#current.length >= maxSize) {
       this.#previous = this.#current;
       this.#current = [];
       this.#currentSinceMs = nowMs;
     }
-    this.#current.push(quorumLock);
+    this.#current.push(source);
   }
 
   /** Returns the remembered locks, and forgets them. */
-  takeAll(): readonly QuorumLock[] {
+  takeAll(): readonly OrphanSource[] {
     return [...this.#previous.splice(0), ...this.#current.splice(0)];
   }
 
   /** A server that has been promoted usually gets its replica only after our handshake. */
   #isReplicated(): boolean {
-    const { isBehindSentinels, server } = this.master;
-    return isBehindSentinels || server?.hasReplicas === true || (server?.promotedFrom ?? '') !== '';
+    const { endpoint, server } = this.master;
+    return endpoint.target.kind === 'sentinel' || server?.hasReplicas === true || (server?.promotedFrom ?? '') !== '';
   }
 }

@@ -1,0 +1,41 @@
+import type { HandshakeOwner, MasterScripts } from './connection/Handshake';
+import type { SharedBatch } from './connection/SharedBatch';
+import type { RunScript } from './Script';
+import type { ServerInfo } from './ServerInfo';
+
+/** Follows the replies of the masters, and decides how long each may take. See `SlowMasters`. */
+interface ReplyTimeouts<Master> {
+  timeoutMsOf(master: Master): number;
+  onReply(master: Master, roundTripMs: number, wasOverdue: boolean): void;
+  onDisconnected(master: Master): void;
+}
+
+/** What a master needs from the set of masters that it belongs to. */
+export interface MasterOwner<Master> extends HandshakeOwner {
+  masters(): readonly Master[];
+  readonly scripts: MasterScripts;
+  readonly hasSingleMaster: boolean;
+  readonly sharedBatch: SharedBatch;
+  readonly connectTimeoutMs: number;
+  slowMasters(): ReplyTimeouts<Master>;
+  onMasterStateChange(master: Master): void;
+  /**
+   * Checks that the server behind a new connection is an independent master, and not a replica or a duplicate.
+   *
+   * @param signal aborted when the connection is lost or the preparation starts again
+   * @throws MasterError if the server must not be used
+   */
+  checkIdentity(master: Master, server: ServerInfo, signal: AbortSignal): void;
+  /**
+   * Resolves when the server may vote. This can take as long as the restart guard.
+   *
+   * @param signal aborted when the connection is lost or the preparation starts again
+   * @returns the admission proof
+   * @throws MasterError if the admission has failed
+   */
+  admit(master: Master, server: ServerInfo, runScript: RunScript, signal: AbortSignal): Promise<string>;
+  /** The proof to send until then; undefined if the restart guard is off. */
+  placeholderProof(): string | undefined;
+  /** Reads the master's guard record again, and calls `updateProof` if it is still admitted. */
+  rereadGuard(master: Master): Promise<void>;
+}

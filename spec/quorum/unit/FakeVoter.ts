@@ -1,0 +1,39 @@
+import type { MasterError } from '../../../lib/master/errors';
+import type { OrphanedLock } from '../../../lib/master/orphans/OrphanedLocks';
+import { Orphans } from '../../../lib/master/orphans/Orphans';
+import type { Voter } from '../../../lib/master/roles';
+import type { ServerConnection } from '../../../lib/master/ServerConnection';
+import { SCRIPTS } from '../../../lib/protocol/scripts';
+import { endpointAt } from '../../support/endpointAt';
+
+/** A voter that records its orphans instead of deleting them. A subclass answers the scripts. */
+export abstract class FakeVoter implements Voter {
+  readonly replyTimeoutMs = 0;
+  readonly orphans: Orphans;
+  readonly addedOrphans: (OrphanedLock & { readonly ttlMs: number; readonly hasRun: boolean })[] = [];
+  readonly revocations: MasterError[] = [];
+
+  constructor(
+    readonly address: string,
+    index: number,
+  ) {
+    const health = { state: { kind: 'ready' }, lastError: null, awaySinceMs: Infinity, server: null } as const;
+    const host = { ...health, endpoint: endpointAt(1), admissionProof: '', timeoutMs: 0, revokeAdmission: () => {} };
+    this.orphans = new Orphans(host, index, {} as ServerConnection, { masters: () => [], scripts: SCRIPTS });
+    this.orphans.add = (orphan, ttlMs, { hasRun }) => this.onOrphan({ ...orphan, ttlMs, hasRun });
+  }
+
+  abstract run(...request: Parameters<Voter['run']>): Promise<unknown>;
+
+  revokeAdmission(error: MasterError): void {
+    this.revocations.push(error);
+  }
+
+  recordWrite(): void {}
+
+  resumeAfterLostTimers(): void {}
+
+  protected onOrphan(orphan: FakeVoter['addedOrphans'][number]): void {
+    this.addedOrphans.push(orphan);
+  }
+}
