@@ -2,9 +2,8 @@
  * Says why `redlock run` has no quorum. The command can wait for hours, and its error comes only at the end. A job
  * whose key the ACL denies, for example, would otherwise seem to be running for its whole period, with an empty log.
  */
+import { type AttemptResult, describeVote } from '../api/addOns';
 import { quoteKey } from '../contract/printable';
-import { describeVote } from '../quorum/noQuorum';
-import type { AttemptResult } from '../quorum/QuorumLock';
 import { MAX_OUTAGE_MS } from '../recipes/RunMarker';
 import { Timer } from '../runtime/Timer';
 

@@ -5,9 +5,9 @@
  * `redlock` makes exactly `retryCount` + 1 attempts before it fails, and programs check that number. This library makes
  * more if it is notified of releases, and fewer if masters are slow, so the log drops or repeats entries.
  */
+import type { AttemptResult } from '../api/addOns';
 import { majority } from '../config/majority';
 import type { RedisClient } from '../config/RedisLockConfig';
-import type { AttemptResult } from '../quorum/QuorumLock';
 import { errorForVotes, type ExecutionStats } from './redlockTypes';
 
 /** Programs pass a huge `retryCount` to mean "no limit", and a log of that length would exhaust the memory. */

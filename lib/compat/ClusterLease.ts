@@ -5,7 +5,7 @@
  * The quorum lock is always acquired and extended first, and released last. Hosts that run this library therefore queue
  * for the quorum lock, and compete for the plain keys only with `redlock`. The lease is valid while both parts are.
  */
-import type { Session } from '../api/session/Session';
+import { healthOf, type OpenLock, validityOf } from '../api/addOns';
 import type { CancelSignal } from '../contract/CancelSignal';
 import { lockLostError } from '../contract/errors';
 import type { Lease } from '../lease/Lease';
@@ -37,7 +37,7 @@ export class ClusterLease implements Renewable {
 
   /** @param longestTtlMs the longest TTL that the plain keys have been given; Infinity if it is unknown */
   constructor(
-    private readonly session: Session,
+    private readonly session: OpenLock,
     private readonly quorumLease: Lease,
     private readonly plainKeys: PlainKeySet,
     private longestTtlMs = 0,
@@ -64,7 +64,7 @@ export class ClusterLease implements Renewable {
    */
   async writePlainKeys(ttlMs: number): Promise<WriteResult> {
     const stopwatch = new Stopwatch(systemClock);
-    const validityMs = this.session.masterSet.rounds.validityMs(ttlMs);
+    const validityMs = validityOf(this.session, ttlMs);
     this.#isShortening ||= validityMs < this.#plainRemainingMs();
     this.longestTtlMs = Math.max(this.longestTtlMs, ttlMs);
     const expiry = { ttlMs, maxReplacedMs: this.#isShortening ? this.longestTtlMs : ttlMs };
@@ -125,7 +125,7 @@ export class ClusterLease implements Renewable {
     if (ttlMs === 0) return;
     this.#isRenewing = true;
     const extension = this.extend(ttlMs).finally(() => (this.#isRenewing = false));
-    const { longestTimeoutMs } = this.session.masterSet.slowMasters;
+    const { longestTimeoutMs } = healthOf(this.session).slowMasters;
     await withTimeout(extension, longestTimeoutMs, null, () => new PlainKeyError('it is slow'));
   }
 

@@ -3,9 +3,9 @@
  * slow command only delays it, and its users read an `ExecutionError` as "another host has the lock". A single client
  * leaves nothing to do except wait. With several clients, or with a server that is down, `OutageWait` decides.
  */
+import type { AttemptResult } from '../api/addOns';
 import { isLockError } from '../contract/ErrorCode';
 import { MasterError, type MasterErrorKind } from '../master/errors';
-import type { AttemptResult } from '../quorum/QuorumLock';
 import { sleep } from '../runtime/sleep';
 
 /** While a master is reconnecting, calls fail immediately. They are repeated at this interval. */

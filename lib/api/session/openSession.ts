@@ -43,8 +43,7 @@ export async function openSession(request: OpenRequest): Promise<Session> {
     if (message !== null) observer.emit({ kind: 'warning', context, message });
   };
   // The masters are resolved again at every poll of an outage, which must not repeat the warnings about settings.
-  const warned = new Set<string>();
-  const warnOnce = (message: string): void => warn(warned.size < warned.add(message).size ? message : null);
+  const warnOnce = (message: string): void => observer.warnOnce(message, message, context);
   for (const message of config.warnings) warn(message);
   gauges.begin(observer);
   try {

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { MasterError, type MasterErrorKind } from '../../../lib/master/errors';
 import { INITIAL_LIFECYCLE, transition } from '../../../lib/master/MasterState';
 import type { LockEvent } from '../../../lib/observe/LockEvent';
-import type { Observer } from '../../../lib/observe/Observer';
+import { Observer } from '../../../lib/observe/Observer';
 import { StateReporter } from '../../../lib/quorum/health/StateReporter';
 
 describe('The end of a working connection', () => {
@@ -27,7 +27,9 @@ describe('The end of a working connection', () => {
 describe('An error that concerns one key', () => {
   function warningsAfter(kind: MasterErrorKind, message: string): number {
     const events: string[] = [];
-    const observer = { emit: (event: LockEvent): void => void events.push(event.kind) } as Observer;
+    const observer = Object.assign(new Observer(null, null), {
+      emit: (event: LockEvent): void => void events.push(event.kind),
+    });
     const master = {
       label: 'm',
       state: { kind: 'ready' } as const,

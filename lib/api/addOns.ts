@@ -1,0 +1,104 @@
+/**
+ * What the command, the recipes and the drop-in class may ask of a lock beyond its public API. The linter keeps them
+ * out of the folders that implement it. None of this is exported from the package.
+ *
+ * An *open lock* is a `RedisLock` from one `open` to its `close`. A `Locker` returns it from `session()`, which first
+ * opens the lock if nobody has. During an *outage*, too few masters can vote. A call then retries until its `timeout`,
+ * or until `outage_timeout` if that is sooner, and throws an error for which `isOutageError` is true. A single attempt
+ * throws it at once. A lock that somebody else holds gives LOCK_TIMEOUT instead, or null from `tryAcquire`.
+ */
+import { AcquireLoop } from '../acquire/AcquireLoop';
+import type { AcquireRequest, WaitPolicy } from '../acquire/AcquireRequest';
+import { lockLostError } from '../contract/errors';
+import type { Lease } from '../lease/Lease';
+import type { Master } from '../master/Master';
+import { withRoundCapacity } from '../quorum/limits/RoundLimiter';
+import { lockNoQuorumError, toMasterReport } from '../quorum/noQuorum';
+import { QuorumLock } from '../quorum/QuorumLock';
+import { buildLeasePolicy } from './arguments/acquireRequest';
+import { overrideOptions } from './arguments/optionsArgument';
+import { LIFECYCLE } from './internalMembers';
+import type { Lock } from './Lock';
+import type { Locker } from './Locker';
+import type { PatientHooks } from './RefusalJudge';
+import type { Session as OpenLock } from './session/Session';
+
+export { MAX_RECOVERY_WAIT_MS, type RetryOptions } from '../acquire/CallBudget';
+export { EXCLUSIVE, MAX_PERMITS } from '../protocol/lockKinds';
+export { describeVote } from '../quorum/noQuorum';
+export { isOutageError } from '../quorum/openErrors';
+export type { AttemptResult } from '../quorum/QuorumLock';
+export type { Vote } from '../quorum/Votes';
+export { type CriticalSection, findAwaitingSections, writersOf } from '../reentrancy/criticalSections';
+export { sharesLockNamespace } from '../reentrancy/holderChain';
+export type { Refusal } from './RefusalJudge';
+export type { OpenLock, PatientHooks };
+
+export interface Health {
+  readonly masters: readonly Pick<Master, 'address' | 'endpoint' | 'state' | 'checkForFailover'>[];
+  readonly quorum: number;
+  /** `sinceMs` is on the monotonic clock, and is Infinity while there is no outage. */
+  readonly outage: { readonly isActive: boolean; readonly sinceMs: number };
+  /** Whether this process is about to end an outage, by copying locks to a master that has lost its data. */
+  readonly recovery: { readonly isInProgress: boolean };
+  readonly slowMasters: { readonly longestTimeoutMs: number };
+  readonly restoringMasters: Health['masters'];
+  readonly mastersRestoredForPrefix: Health['masters'];
+  probeWrites(): Promise<void>;
+  /** In the first 2 s after `open`, waits for the masters that are still connecting or recovering. Never rejects. */
+  waitForStartingMasters(limitMs: number): Promise<void>;
+}
+
+export const healthOf = (open: OpenLock): Health => open.masterSet;
+
+export const healthIfOpen = (lock: Lock): Health | undefined => lock[LIFECYCLE].session?.masterSet;
+
+/**
+ * The same lock, with waits that only their timeout ends. An application tunes `options.retries` for its requests, and
+ * that must not end the wait of a job or a leader election. A refusal that shows no other holder counts as an outage,
+ * or a job would be skipped in silence. A failure is not logged or counted, because the add-on may still try again.
+ *
+ * @param hooks `recoveryWaitMs` says how much longer even a single attempt may wait for a recovery in progress.
+ *   `onAttempt` receives the result of every attempt, and `onRefused` the holders of a busy lock. With the latter, a
+ *   lock that this process has released, but could not delete yet, does not count as a holder either
+ */
+export function patient<Held extends Lease>(locker: Locker<Held>, hooks: PatientHooks = {}): Locker<Held> {
+  return locker.withoutRetryLimit(hooks);
+}
+
+/** Acquires a lock with another retry policy than the configured one. Resolves to null if the lock stays busy. */
+export function acquireWith(open: OpenLock, request: AcquireRequest, waitPolicy: WaitPolicy): Promise<Lease | null> {
+  return new AcquireLoop(open, overrideOptions(request, { waitPolicy })).tryAcquire();
+}
+
+/** Extends a lock for which this process has no valid lease, and creates one. */
+export async function extendByToken(open: OpenLock, keys: Keys, token: string, ttlMs: number): Promise<Lease> {
+  const { masterSet, roundLimiter } = open;
+  const quorumLock = lockWithToken(open, keys, token, ttlMs);
+  const extended = await withRoundCapacity(roundLimiter, () => masterSet.rounds.extend(quorumLock, ttlMs, 'no-lease'));
+  if (extended.kind === 'extended') {
+    const grant = { quorumLock, validity: extended.validity, fencingToken: null };
+    return open.createLease(null, keys, grant, null, buildLeasePolicy({}, ttlMs));
+  }
+  if (extended.kind === 'no-quorum')
+    throw lockNoQuorumError(null, 'extend', keys, masterSet, extended.masterVotes.map(toMasterReport));
+  throw lockLostError(null, keys, 'a majority of the masters no longer has it');
+}
+
+/** Releases a lock for which this process has no valid lease, and returns whether it was still held. */
+export async function releaseByToken(open: OpenLock, keys: Keys, token: string): Promise<boolean> {
+  const { masterSet, roundLimiter, options } = open;
+  const quorumLock = lockWithToken(open, keys, token, options.ttlMs);
+  const { verdict, votes } = await withRoundCapacity(roundLimiter, () => masterSet.rounds.release(quorumLock));
+  if (verdict !== 'no-quorum') return verdict === 'granted';
+  throw lockNoQuorumError(null, 'release', keys, masterSet, votes.masterVotes.map(toMasterReport));
+}
+
+/** How long a lock with this TTL is certain to be held. */
+export const validityOf = (open: OpenLock, ttlMs: number): number => open.masterSet.rounds.validityMs(ttlMs);
+
+type Keys = readonly string[];
+
+function lockWithToken(open: OpenLock, keys: Keys, token: string, ttlMs: number): QuorumLock {
+  return new QuorumLock(open.redisKeys(keys), token, [], ttlMs, open.masterSet.masters.length, 'held');
+}
