@@ -2,27 +2,17 @@
  * This process's crash vector: the merge of all vectors of its membership that it has read or written. It decides which
  * servers are superseded, and takes their votes away. `crashVector.ts` explains the mechanism.
  */
-import type { Candidate } from '../master/roles';
+import type { Candidate } from '../master/Master';
 import type { Ballot, CrashVector } from '../protocol/guardRecord';
 import { ballotFor, hasBallot, incarnationOf, newerBallots } from './crashVector';
 import type { GuardReading } from './guardReading';
+import { discardVotesInFlight } from './Incarnations';
 import type { MasterId, Membership } from './membership';
 
 type Server = Pick<GuardReading, 'master' | 'guardState'>;
 
 /** For each master, the incarnation with the highest ballot that was seen. It outlives a change of membership. */
 const knownIncarnations = new WeakMap<object, string | undefined>();
-const incarnationCounts = new WeakMap<object, number>();
-
-/** How often this process has learned of a new incarnation of a master. See `quorum/Incarnations.ts`. */
-export function incarnationCountOf(master: object): number {
-  return incarnationCounts.get(master) ?? 0;
-}
-
-/** Call this when a new incarnation becomes known. The votes of rounds in flight may be those of the previous one. */
-export function discardVotesInFlight(master: object): void {
-  incarnationCounts.set(master, incarnationCountOf(master) + 1);
-}
 
 export class VectorTracker {
   #vector: CrashVector = {};

@@ -1,6 +1,6 @@
 /** Classifies the errors of a copy, and describes them for the operator. */
 import { isKeySpecific, MasterError } from '../master/errors';
-import type { Candidate } from '../master/roles';
+import type { Candidate } from '../master/Master';
 
 /**
  * The advice for an operator whose ACL denies a key that a copy cannot leave out. A `key_prefix` helps, but it must be

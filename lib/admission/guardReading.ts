@@ -2,7 +2,7 @@
  * One reading of one master's guard record, and what can be concluded from it. No I/O. `GuardStore` makes the readings,
  * and the rules in `membership.ts` and `admissionRules.ts` work on the views that are derived here.
  */
-import type { Candidate } from '../master/roles';
+import type { Candidate } from '../master/Master';
 import type { RunScript } from '../master/Script';
 import type { ServerInfo } from '../master/ServerInfo';
 import type { Ballot, GuardState, MembershipEntry } from '../protocol/guardRecord';

@@ -23,9 +23,7 @@ export interface Refusal {
   readonly hasWaited: boolean;
 }
 
-export type PatientHooks = Pick<WaitPolicy, 'recoveryWaitMs' | 'onAttempt'> & {
-  onRefused?: (refusal: Refusal) => void;
-};
+export type PatientHooks = Pick<WaitPolicy, 'recoveryWaitMs' | 'onAttempt'> & { onRefused?: (seen: Refusal) => void };
 
 export class RefusalJudge implements Judge {
   #orphans: readonly (readonly OrphanedLock[])[] = [];

@@ -32,16 +32,17 @@ export type { Vote } from '../quorum/Votes';
 export { type CriticalSection, findAwaitingSections, writersOf } from '../reentrancy/criticalSections';
 export { sharesLockNamespace } from '../reentrancy/holderChain';
 export type { Refusal } from './RefusalJudge';
-export type { OpenLock, PatientHooks };
+export type { OpenLock };
 
 export interface Health {
-  readonly masters: readonly Pick<Master, 'address' | 'endpoint' | 'state' | 'checkForFailover'>[];
+  readonly masters: readonly Pick<Master, 'address' | 'endpoint' | 'state' | 'connection'>[];
   readonly quorum: number;
   /** `sinceMs` is on the monotonic clock, and is Infinity while there is no outage. */
   readonly outage: { readonly isActive: boolean; readonly sinceMs: number };
   /** Whether this process is about to end an outage, by copying locks to a master that has lost its data. */
   readonly recovery: { readonly isInProgress: boolean };
   readonly slowMasters: { readonly longestTimeoutMs: number };
+  readonly rounds: { validityMs(ttlMs: number): number };
   readonly restoringMasters: Health['masters'];
   readonly mastersRestoredForPrefix: Health['masters'];
   probeWrites(): Promise<void>;
@@ -72,7 +73,7 @@ export function acquireWith(open: OpenLock, request: AcquireRequest, waitPolicy:
 }
 
 /** Extends a lock for which this process has no valid lease, and creates one. */
-export async function extendByToken(open: OpenLock, keys: Keys, token: string, ttlMs: number): Promise<Lease> {
+export async function extendByToken(open: OpenLock, keys: string[], token: string, ttlMs: number): Promise<Lease> {
   const { masterSet, roundLimiter } = open;
   const quorumLock = lockWithToken(open, keys, token, ttlMs);
   const extended = await withRoundCapacity(roundLimiter, () => masterSet.rounds.extend(quorumLock, ttlMs, 'no-lease'));
@@ -86,7 +87,7 @@ export async function extendByToken(open: OpenLock, keys: Keys, token: string, t
 }
 
 /** Releases a lock for which this process has no valid lease, and returns whether it was still held. */
-export async function releaseByToken(open: OpenLock, keys: Keys, token: string): Promise<boolean> {
+export async function releaseByToken(open: OpenLock, keys: string[], token: string): Promise<boolean> {
   const { masterSet, roundLimiter, options } = open;
   const quorumLock = lockWithToken(open, keys, token, options.ttlMs);
   const { verdict, votes } = await withRoundCapacity(roundLimiter, () => masterSet.rounds.release(quorumLock));
@@ -94,11 +95,6 @@ export async function releaseByToken(open: OpenLock, keys: Keys, token: string):
   throw lockNoQuorumError(null, 'release', keys, masterSet, votes.masterVotes.map(toMasterReport));
 }
 
-/** How long a lock with this TTL is certain to be held. */
-export const validityOf = (open: OpenLock, ttlMs: number): number => open.masterSet.rounds.validityMs(ttlMs);
-
-type Keys = readonly string[];
-
-function lockWithToken(open: OpenLock, keys: Keys, token: string, ttlMs: number): QuorumLock {
+function lockWithToken(open: OpenLock, keys: string[], token: string, ttlMs: number): QuorumLock {
   return new QuorumLock(open.redisKeys(keys), token, [], ttlMs, open.masterSet.masters.length, 'held');
 }

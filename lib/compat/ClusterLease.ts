@@ -5,7 +5,7 @@
  * The quorum lock is always acquired and extended first, and released last. Hosts that run this library therefore queue
  * for the quorum lock, and compete for the plain keys only with `redlock`. The lease is valid while both parts are.
  */
-import { healthOf, type OpenLock, validityOf } from '../api/addOns';
+import { healthOf, type OpenLock } from '../api/addOns';
 import type { CancelSignal } from '../contract/CancelSignal';
 import { lockLostError } from '../contract/errors';
 import type { Lease } from '../lease/Lease';
@@ -64,7 +64,7 @@ export class ClusterLease implements Renewable {
    */
   async writePlainKeys(ttlMs: number): Promise<WriteResult> {
     const stopwatch = new Stopwatch(systemClock);
-    const validityMs = validityOf(this.session, ttlMs);
+    const validityMs = healthOf(this.session).rounds.validityMs(ttlMs);
     this.#isShortening ||= validityMs < this.#plainRemainingMs();
     this.longestTtlMs = Math.max(this.longestTtlMs, ttlMs);
     const expiry = { ttlMs, maxReplacedMs: this.#isShortening ? this.longestTtlMs : ttlMs };

@@ -1,6 +1,6 @@
 import type { HandshakeOwner, MasterScripts } from './connection/Handshake';
-import type { SharedBatch } from './connection/SharedBatch';
 import type { RunScript } from './Script';
+import type { ConnectionOwner } from './ServerConnection';
 import type { ServerInfo } from './ServerInfo';
 
 /** Follows the replies of the masters, and decides how long each may take. See `SlowMasters`. */
@@ -14,9 +14,7 @@ interface ReplyTimeouts<Master> {
 export interface MasterOwner<Master> extends HandshakeOwner {
   masters(): readonly Master[];
   readonly scripts: MasterScripts;
-  readonly hasSingleMaster: boolean;
-  readonly sharedBatch: SharedBatch;
-  readonly connectTimeoutMs: number;
+  readonly connections: Pick<ConnectionOwner, 'hasSingleMaster' | 'sharedBatch' | 'connectTimeoutMs'>;
   slowMasters(): ReplyTimeouts<Master>;
   onMasterStateChange(master: Master): void;
   /**

@@ -1,6 +1,6 @@
-import type { Voter } from '../master/roles';
+import { Incarnations } from '../admission/Incarnations';
+import type { Voter } from '../master/Master';
 import type { FencingVerdict } from '../protocol/fencing';
-import { Incarnations } from './Incarnations';
 
 /** A fencing token that is proposed to all masters, and their verdicts on it. See `FencingTokens.ts`. */
 export class FencingProposal {

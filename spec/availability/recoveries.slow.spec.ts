@@ -9,7 +9,7 @@ import { TTL_MS, type Client } from './Client';
 import { PASSAGES } from './passages';
 import type { Site } from './Site';
 import { describeRow } from './table';
-import type { Candidate } from '../../lib/master/roles';
+import type { Candidate } from '../../lib/master/Master';
 
 /** A scan of these takes dozens of pages. */
 const FILL_CACHE = "for page = 1, 20000 do redis.call('SET', 'page:' .. page, 'html') end";

@@ -77,7 +77,7 @@ describe('A master whose connection is replaced between an acquire and its relea
         () => proxy.cut(),
       );
 
-      expect(addOrphan.args.map(([, , { hasRun }]) => hasRun)).to.include(false);
+      expect(addOrphan.args.map(([, , hasRun]) => hasRun)).to.include(false);
     } finally {
       await proxy.close();
     }

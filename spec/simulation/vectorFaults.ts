@@ -6,7 +6,7 @@ import { GuardStore } from '../../lib/admission/GuardStore';
 import { Recovery } from '../../lib/admission/Recovery';
 import { VectorTracker } from '../../lib/admission/VectorTracker';
 import { MasterError } from '../../lib/master/errors';
-import { Incarnations } from '../../lib/quorum/Incarnations';
+import { Incarnations } from '../../lib/admission/Incarnations';
 import { ROUND_LIMIT_MS } from '../../lib/storage/constants';
 import type { DeliberateFault } from './deliberateFaults';
 import { acquire, falsifyViews, later, methodOf, replace } from './faultTools';

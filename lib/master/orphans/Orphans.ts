@@ -10,11 +10,6 @@ import { OrphanCleaner, type OrphanHost } from './OrphanCleaner';
 import type { DueOrphan, OrphanedLock, OrphanSource } from './OrphanedLocks';
 import { RecentReleases, type ReleaseHost } from './RecentReleases';
 
-interface KeepVote {
-  readonly kind: string;
-  readonly error?: MasterError;
-}
-
 export class Orphans {
   readonly cleaner: OrphanCleaner;
   readonly recentReleases: RecentReleases;
@@ -25,9 +20,7 @@ export class Orphans {
     private readonly connection: ServerConnection,
     private readonly set: { masters(): readonly { orphans: Orphans }[]; scripts: { deleteOrphan: Script } },
   ) {
-    this.cleaner = new OrphanCleaner(connection, master, set.scripts.deleteOrphan, (...args) =>
-      this.#onDeleted(...args),
-    );
+    this.cleaner = new OrphanCleaner(connection, master, set.scripts.deleteOrphan, this.#onDeleted.bind(this));
     this.recentReleases = new RecentReleases(master);
   }
 
@@ -37,14 +30,10 @@ export class Orphans {
     return (lastError?.kind === 'timeout' || isReconnecting(state)) && this.cleaner.locks.hasDue;
   }
 
-  /**
-   * The acquire may have run, or may still run. Its token becomes an orphan once the lock is released or rolled back.
-   */
+  /** The acquire may have run, or may still run. Its token becomes an orphan once the lock has ended. */
   onUnconfirmedAcquire(source: OrphanSource, ttlMs: number): void {
     const { keys, token } = source;
-    this.add({ keys, token, isReleased: source.mustDeleteOn(this.index), source }, ttlMs, {
-      hasRun: false,
-    });
+    this.add({ keys, token, isReleased: source.mustDeleteOn(this.index), source }, ttlMs, false);
   }
 
   /**
@@ -65,14 +54,12 @@ export class Orphans {
     // repeat every release of an outage on the healthy masters at once.
     const isCopy = isRepeated || wasMissed || wasAlwaysRejected;
     for (const token of [source.token, ...previousTokens]) {
-      this.add({ keys, token, isReleased, source, isCopy, isUnlikely: wasMissed }, longestTtlMs, {
-        hasRun: true,
-      });
+      this.add({ keys, token, isReleased, source, isCopy, isUnlikely: wasMissed }, longestTtlMs, true);
     }
   }
 
   /** Makes a lock an orphan if this master may have a longer TTL than its `keepFor`, or may run a request late. */
-  onKeep(source: OrphanSource, vote: KeepVote | null | undefined, isShortened: boolean): void {
+  onKeep(source: OrphanSource, vote: { kind: string; error?: MasterError } | null, isShortened: boolean): void {
     // The next server behind this master may get the old TTL, from a replica or from a master that has missed the new.
     if (vote?.kind === 'granted' && isShortened) this.recentReleases.add(source, performance.now());
     if (vote?.error === undefined) return;
@@ -94,8 +81,8 @@ export class Orphans {
    * @param ttlMs how long the master may keep the lock
    * @param hasRun false if the script that writes the lock may still be on its way to the master
    */
-  add(orphan: OrphanedLock, ttlMs: number, { hasRun }: { readonly hasRun: boolean }): void {
-    if (!orphan.isReleased()) return orphan.source.onceReleased(this, () => this.add(orphan, ttlMs, { hasRun }));
+  add(orphan: OrphanedLock, ttlMs: number, hasRun: boolean): void {
+    if (!orphan.isReleased()) return orphan.source.onceReleased(this, () => this.add(orphan, ttlMs, hasRun));
     this.cleaner.locks.add(orphan, ttlMs, hasRun);
     this.cleaner.schedule();
   }
@@ -113,7 +100,7 @@ export class Orphans {
     // A suspected copy that did not exist cannot have spread. Without this rule the deletions would never end.
     if (orphan.isCopy === true && deletedCount === 0) return;
     for (const { orphans } of this.set.masters()) {
-      if (orphans !== this) orphans.add({ ...orphan, isCopy: true, isUnlikely: true }, orphan.ttlMs, { hasRun: true });
+      if (orphans !== this) orphans.add({ ...orphan, isCopy: true, isUnlikely: true }, orphan.ttlMs, true);
     }
   }
 }

@@ -20,6 +20,10 @@ class FakeMaster {
     return { kind: 'unavailable', error: new MasterError(this.address, kind, 'is unavailable') };
   }
 
+  get connection(): this {
+    return this;
+  }
+
   updateEndpoint({ address }: MasterEndpoint): void {
     this.address = address;
   }
@@ -41,7 +45,7 @@ describe('Rediscovery', () => {
     const lengths: number[] = [];
     const owner = {
       masters: masters,
-      onMasterCountChange: (size: number) => lengths.push(size),
+      observer: { warnOnce: (message: string) => lengths.push(Number(message.match(/\d+/g)?.[1])) },
       onMastersReplaced: () => {},
     };
     rediscovery = new Rediscovery(owner, async () => discovered.map(endpoint));
@@ -72,7 +76,7 @@ describe('Rediscovery', () => {
   it('resumes after fake timers were restored', async () => {
     const unavailable = new FakeMaster('a', { a: 'unreachable' });
     const masters = [unavailable];
-    const owner = { masters, onMasterCountChange: () => {}, onMastersReplaced: () => {} };
+    const owner = { masters, observer: { warnOnce: () => {} }, onMastersReplaced: () => {} };
     rediscovery = new Rediscovery(owner, async () => ['b'].map(endpoint));
     rediscovery.update();
     time.restore();

@@ -1,7 +1,7 @@
 import type { MasterError } from '../../../lib/master/errors';
 import type { OrphanedLock } from '../../../lib/master/orphans/OrphanedLocks';
 import { Orphans } from '../../../lib/master/orphans/Orphans';
-import type { Voter } from '../../../lib/master/roles';
+import type { Voter } from '../../../lib/master/Master';
 import type { ServerConnection } from '../../../lib/master/ServerConnection';
 import { SCRIPTS } from '../../../lib/protocol/scripts';
 import { endpointAt } from '../../support/endpointAt';
@@ -20,7 +20,7 @@ export abstract class FakeVoter implements Voter {
     const health = { state: { kind: 'ready' }, lastError: null, awaySinceMs: Infinity, server: null } as const;
     const host = { ...health, endpoint: endpointAt(1), admissionProof: '', timeoutMs: 0, revokeAdmission: () => {} };
     this.orphans = new Orphans(host, index, {} as ServerConnection, { masters: () => [], scripts: SCRIPTS });
-    this.orphans.add = (orphan, ttlMs, { hasRun }) => this.onOrphan({ ...orphan, ttlMs, hasRun });
+    this.orphans.add = (orphan, ttlMs, hasRun) => this.onOrphan({ ...orphan, ttlMs, hasRun });
   }
 
   abstract run(...request: Parameters<Voter['run']>): Promise<unknown>;

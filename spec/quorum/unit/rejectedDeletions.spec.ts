@@ -31,7 +31,7 @@ describe('The deletions that a master rejects', () => {
     const orphan = { keys: [key], isReleased: () => true, source, isCopy };
     errors.set(key, error);
     for (let index = 0; index < count; index += 1)
-      master.orphans.add({ ...orphan, token: `${key} ${index}` }, LONG, { hasRun: true });
+      master.orphans.add({ ...orphan, token: `${key} ${index}` }, LONG, true);
     await clock.tickAsync(1_000);
     script.resetHistory();
   }

@@ -1,7 +1,7 @@
 import type { AdmissionContext } from '../../../lib/admission/guardReading';
 import { MasterError } from '../../../lib/master/errors';
 import type { MasterState } from '../../../lib/master/MasterState';
-import type { Candidate } from '../../../lib/master/roles';
+import type { Candidate } from '../../../lib/master/Master';
 import { parseServerInfo, type ServerInfo } from '../../../lib/master/ServerInfo';
 import { decodeGuardState, type GuardState, type MembershipEntry } from '../../../lib/protocol/guardRecord';
 import { READ_GUARD } from '../../../lib/protocol/guardScripts';
@@ -65,11 +65,10 @@ export class RecordKeeper implements Candidate {
   updateProof(): void {}
   revokeAdmission(): void {}
   refreshAdmission = async (): Promise<void> => {};
-  checkForReplicas = async (): Promise<boolean> => false;
+  connection = { call: async (): Promise<string> => 'connected_slaves:0', drop: (): void => {} };
   run = (): Promise<unknown> => Promise.reject(new Error('a record keeper has no locks'));
   scan = this.run;
   restartAdmission(): void {}
-  reconnect(): void {}
   reportNotVoting(): void {}
 }
 

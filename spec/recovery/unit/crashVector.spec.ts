@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import sinon from 'sinon';
 import { ballotFor, incarnationOf, mergeVectors } from '../../../lib/admission/crashVector';
-import { incarnationCountOf, VectorTracker } from '../../../lib/admission/VectorTracker';
+import { Incarnations } from '../../../lib/admission/Incarnations';
+import { VectorTracker } from '../../../lib/admission/VectorTracker';
 import type { CrashVector } from '../../../lib/protocol/guardRecord';
 import { buildGuardState, OWN, ownMembership } from '../../support/guardStates';
 import { RecordKeeper } from './RecordKeeper';
@@ -31,8 +32,7 @@ describe('A ballot', () => {
 describe('VectorTracker', () => {
   let master: RecordKeeper;
   let restartAdmission: sinon.SinonSpy;
-  /** How often the votes in flight were discarded, not counting the first merge. */
-  const discardCount = (): number => incarnationCountOf(master) - 1;
+  let round: Incarnations;
   const serverWith = (incarnation: string, vector: CrashVector): Parameters<VectorTracker['isCurrent']>[0] => {
     return { master, guardState: buildGuardState({ incarnation, vectors: { [OWN]: vector } }) };
   };
@@ -42,23 +42,24 @@ describe('VectorTracker', () => {
     restartAdmission = sinon.spy(master, 'restartAdmission');
     tracker = new VectorTracker(ownMembership('A'), [master]);
     tracker.merge({ A: OLD }, []);
+    round = new Incarnations([master]);
   });
 
   it('keeps the votes in flight if a new membership finds the incarnation that was already known', () => {
     new VectorTracker(ownMembership('A'), [master]).merge({ A: OLD }, []);
-    expect(discardCount()).to.equal(0);
+    expect(round.isCurrent(0)).to.equal(true);
 
     new VectorTracker(ownMembership('A'), [master]).merge({ A: NEW }, []);
-    expect(discardCount()).to.equal(1);
+    expect(round.isCurrent(0)).to.equal(false);
   });
 
   it('takes the vote from a server as soon as it learns of a later incarnation', () => {
     const server = serverWith('old', { A: OLD });
     tracker.merge({ A: OLD }, [server]);
-    expect([discardCount(), restartAdmission.callCount]).to.deep.equal([0, 0]);
+    expect([round.isCurrent(0), restartAdmission.callCount]).to.deep.equal([true, 0]);
 
     tracker.merge({ A: NEW }, [server]);
-    expect([discardCount(), restartAdmission.callCount]).to.deep.equal([1, 1]);
+    expect([round.isCurrent(0), restartAdmission.callCount]).to.deep.equal([false, 1]);
     expect(tracker.isSuperseded(server)).to.equal(true);
   });
 

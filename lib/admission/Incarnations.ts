@@ -4,19 +4,23 @@
  * new one may have copied from the others before our request reached them.
  */
 
-import { incarnationCountOf } from '../admission/VectorTracker';
+/** How often this process has learned of a new incarnation of each master. */
+const counts = new WeakMap<object, number>();
+const countOf = (master: object): number => counts.get(master) ?? 0;
+
+export const discardVotesInFlight = (master: object): void => void counts.set(master, countOf(master) + 1);
 
 /** The incarnations of the masters at the start of a round. */
 export class Incarnations {
   readonly #counts: readonly number[];
 
   constructor(private readonly masters: readonly object[]) {
-    this.#counts = masters.map(incarnationCountOf);
+    this.#counts = masters.map(countOf);
   }
 
   /** Whether the vote of the master with this index counts. */
   isCurrent(index: number): boolean {
-    return incarnationCountOf(this.masters[index] as object) === this.#counts[index];
+    return countOf(this.masters[index] as object) === this.#counts[index];
   }
 
   /** Whether all votes count, as they usually do. This runs for every reply to a release, so it avoids a callback. */
