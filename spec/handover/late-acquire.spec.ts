@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { createSandbox } from 'sinon';
 import type { LeaseHandover, RedisLock } from '../../lib';
 import { MasterClient } from '../../lib/quorum/MasterClient';
+import { Backoff } from '../../lib/runtime/Backoff';
 import { addressesOf, existsOnAll, existsOnNone, LONG, valuesOn } from '../support/locks';
 import { useLocks, useMasters, useProxies } from '../support/locks';
 import { until } from '../support/until';
@@ -100,6 +101,8 @@ describe('A lock that was handed over while one master was slow for the first ho
     const lease = await first.acquireLease('123', 'key', LONG);
     await disconnectThird();
     await reconnectThird();
+    // On a busy machine, the background deletion of the lost acquire could come before the reply to the repair.
+    sandbox.stub(Backoff.prototype, 'next').returns(LONG);
     const repair = sandbox.stub(MasterClient.prototype, 'repair');
     const handing = new Promise<LeaseHandover>((resolve) => {
       repair.callsFake(function (this: MasterClient, ...args) {
