@@ -44,9 +44,10 @@ describe('A Redlock in an application', () => {
   });
 
   it('rejects a resource without text, which would name one lock for all such values, or the wrong key', async () => {
-    const resources = [undefined, null, Buffer.from([0xff, 1]), { id: 1 }, Promise.resolve('a'), Object.create(null)];
+    const missing: unknown[] = [undefined, null, false, ['user', undefined], Date.now, Object.create(null)];
+    const resources = [...missing, Buffer.from([0xff, 1]), new Uint8Array(1), { id: 1 }, Promise.resolve('a')];
 
-    for (const resource of [...resources, false, ['user', undefined], new Uint8Array(1), Date.now] as string[])
+    for (const resource of resources as string[])
       await thrownBy(create().acquire([resource], LONG), BadRequestException, 'BAD_KEY');
   });
 
