@@ -25,4 +25,14 @@ describe("A master that replies after the lock's TTL", () => {
       await until(async () => RELEASE_OF_KEY.test(await commands()), 'the master has received the release');
     }
   });
+
+  // A timeout would count towards the throttle, so one caller's short TTL would hold back the calls of all others.
+  it('has not timed out if the TTL is shorter than node_timeout, so the round counts as late', async () => {
+    const lock = await locks.open({ connections: addressesOf(proxies), options: { node_timeout: LONG } });
+    for (const proxy of proxies.slice(1)) proxy.hold('down');
+    const { message } = await thrownBy(lock.tryAcquireLock('123', 'key', 1000), ConnectionException, 'NO_QUORUM');
+    for (const proxy of proxies) proxy.pass();
+
+    expect(message).to.include('granted the lock too late');
+  });
 });
