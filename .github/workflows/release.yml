@@ -8,7 +8,7 @@
 #    versions depend on it. In the repository's settings, set the source of Pages to "GitHub Actions", and enable private
 #    vulnerability reporting, which is the only contact in SECURITY.md.
 # 2. In README.md, replace the sentence with "not on npm yet" and its code block by a sentence with
-#    `npm install pip-services4-redlock-node`, and remove that block from NOT_RUN in spec/manual/blocks.slow.spec.ts. In
+#    `npm install pip-services4-redlock-node`, and remove that block from NOT_RUN in spec/repository/manual/blocks.slow.spec.ts. In
 #    docs/command.md, replace "the packed tarball" with the package's name. Remove "(unreleased)" from CHANGELOG.md, and
 #    "Once the package is on npm" from docs/upgrading.md.
 # 3. Commit and push `main`. Wait until the workflows CI and Pages have passed, because a published version cannot be replaced.

@@ -1,5 +1,5 @@
 /** The faults that the demo injects into its masters while the workers write. */
-import { nowMs } from '../../chaos/clock';
+import { nowMs } from '../../spec/chaos/clock';
 import type { Master } from '../../spec/support/Master';
 
 /** A state change of one master. */

@@ -5,7 +5,7 @@
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { nowMs } from '../../chaos/clock';
+import { nowMs } from '../../spec/chaos/clock';
 import { onProcessExit } from '../../spec/support/onProcessExit';
 import type { Master } from '../../spec/support/Master';
 import { startMasters } from '../../spec/support/masters';

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { nowMs } from '../../chaos/clock';
+import { nowMs } from '../../spec/chaos/clock';
 import { ConfigParams, RedisLock } from '../../lib';
 import { append } from './ledger';
 import { TTL_MS } from './lockFile';

@@ -8,7 +8,7 @@ import type { RedisClient } from '../config/RedisLockConfig';
 
 /**
  * The members of an `ioredis` or `iovalkey` client that are read here. `manuallyClosing` and `retryAttempts` are
- * undocumented, so `spec/drop-in/client-members.slow.spec.ts` checks them in each supported version.
+ * undocumented, so `spec/features/drop-in/client-members.slow.spec.ts` checks them in each supported version.
  */
 interface QueueingClient extends RedisClient {
   /**

@@ -15,10 +15,10 @@
  * - measure validity from the first attempt, and can return a lock that has already expired;
  * - create several errors for each vote against, although contention is normal.
  *
- * The specs in spec/upstream show redlock's behaviour beside ours. If an upgrade removes or bypasses
- * `_attemptOperation`, "this library runs its rounds in redlock" in spec/upstream/releases.slow.spec.ts fails. If it
- * stops calling `_attemptOperationOnClient`, or changes the arguments or the result of either method, no vote is
- * counted, and spec/quorum/unit/Rounds.spec.ts fails.
+ * The specs in spec/features/upstream show redlock's behaviour beside ours. If an upgrade removes or bypasses
+ * `_attemptOperation`, "this library runs its rounds in redlock" in spec/features/upstream/releases.slow.spec.ts fails.
+ * If it stops calling `_attemptOperationOnClient`, or changes the arguments or the result of either method, no vote is
+ * counted, and spec/unit/quorum/Rounds.spec.ts fails.
  */
 
 import Redlock from 'redlock';

@@ -18,7 +18,7 @@ export const README = pageAt('README.md');
 export const CHANGELOG = pageAt('CHANGELOG.md');
 
 /** The method of the benchmark. */
-export const BENCHMARK = pageAt('bench/README.md');
+export const BENCHMARK = pageAt('spec/bench/README.md');
 
 /** The page for developers of the library. */
 export const CONTRIBUTING = pageAt('CONTRIBUTING.md');

@@ -1,0 +1,136 @@
+/** Sets up the libraries for the acquire-and-release measurements. */
+import type { Endpoint } from './Endpoint';
+import { join } from 'node:path';
+import { Redis, type RedisOptions } from 'ioredis';
+import { type LockOptions, Mutex, RedlockMutex } from 'redis-semaphore';
+import Redlock from 'redlock';
+import type * as library from '../../lib';
+import type { Contender } from './measure';
+import { waitOnce } from './waitOnce';
+
+const TTL_MS = 10_000;
+
+type Options = NonNullable<library.RedisLockConfig['options']>;
+
+/** What is done while a lock is held. */
+type Work = () => Promise<void>;
+
+type ClientOptions = Pick<RedisOptions, 'enableAutoPipelining'>;
+
+const noWork: Work = async () => {};
+
+/** The directory of this version. */
+export const THIS_VERSION = join(__dirname, '../..');
+
+/**
+ * Loads the compiled library, because users do not pay for a TypeScript loader.
+ *
+ * @param version the directory of a built checkout
+ */
+export async function loadLibrary(version = THIS_VERSION): Promise<typeof library> {
+  return (await import(join(version, 'dist', 'index.js'))) as typeof library;
+}
+
+/** Opens a RedisLock on the masters, and lets it wait once. */
+export async function openLock(
+  masters: readonly Endpoint[],
+  version = THIS_VERSION,
+  options: Options = {},
+): Promise<library.RedisLock> {
+  const { RedisLock } = await loadLibrary(version);
+  const lock = new RedisLock();
+  lock.configure({ connections: masters.map(({ host, port }) => ({ host, port })), options });
+  await lock.open('bench');
+  await waitOnce(lock, masters);
+  return lock;
+}
+
+/** This library, through tryAcquireLock and releaseLock. */
+export async function facade(
+  masters: readonly Endpoint[],
+  version = THIS_VERSION,
+  options: Options = {},
+): Promise<Contender> {
+  const lock = await openLock(masters, version, options);
+  return {
+    name: 'this library',
+    pair: async (key) => {
+      if (!(await lock.tryAcquireLock('bench', key, TTL_MS))) throw new Error(`${key} was not granted`);
+      await lock.releaseLock('bench', key);
+    },
+    close: () => lock.close('bench'),
+  };
+}
+
+/** This library, through `withLock`. */
+export async function withLock(
+  masters: readonly Endpoint[],
+  version = THIS_VERSION,
+  options: Options = {},
+  work = noWork,
+): Promise<Contender> {
+  const lock = await openLock(masters, version, options);
+  return {
+    name: 'this library',
+    pair: (key) => lock.mutex(key, { ttl: TTL_MS }).withLock(work),
+    close: () => lock.close('bench'),
+  };
+}
+
+/** The `redlock` package by itself, with one ioredis client per master. */
+export function redlockAlone(masters: readonly Endpoint[]): Promise<Contender> {
+  return redlockWith(masters, async (redlock, key) => {
+    const lock = await redlock.acquire([key], TTL_MS);
+    await lock.release();
+  });
+}
+
+/** The `redlock` package, through `using`. */
+export function redlockUsing(masters: readonly Endpoint[], work = noWork, options?: ClientOptions): Promise<Contender> {
+  return redlockWith(masters, (redlock, key) => redlock.using([key], TTL_MS, work), options);
+}
+
+async function redlockWith(
+  masters: readonly Endpoint[],
+  pair: (redlock: Redlock, key: string) => Promise<void>,
+  options?: ClientOptions,
+): Promise<Contender> {
+  const clients = await connectAll(masters, options);
+  // The cast is needed because redlock's types refer to an older ioredis.
+  const redlock = new Redlock(clients as never, { retryCount: 0 });
+  return { name: 'redlock alone', pair: (key) => pair(redlock, key), close: () => closeAll(clients) };
+}
+
+/**
+ * The `redis-semaphore` package: its `Mutex` on one master, and its `RedlockMutex` on several.
+ *
+ * @param work if there is any, the lock is set up for renewal, like those of `withLock` and `using`
+ */
+export async function redisSemaphore(masters: readonly Endpoint[], work?: Work): Promise<Contender> {
+  const clients = await connectAll(masters);
+  const options = { lockTimeout: TTL_MS, acquireAttemptsLimit: 1, refreshInterval: work ? TTL_MS / 2 : 0 };
+  return {
+    name: 'redis-semaphore',
+    pair: async (key) => {
+      const mutex = semaphoreMutex(clients, key, options);
+      await mutex.acquire();
+      if (work) await work();
+      await mutex.release();
+    },
+    close: () => closeAll(clients),
+  };
+}
+
+export function semaphoreMutex(clients: Redis[], key: string, options: LockOptions): Mutex | RedlockMutex {
+  return clients.length === 1 ? new Mutex(clients[0] as Redis, key, options) : new RedlockMutex(clients, key, options);
+}
+
+export async function connectAll(masters: readonly Endpoint[], options: ClientOptions = {}): Promise<Redis[]> {
+  const clients = masters.map(({ host, port }) => new Redis({ host, port, ...options }));
+  await Promise.all(clients.map((client) => client.ping()));
+  return clients;
+}
+
+export async function closeAll(clients: readonly Redis[]): Promise<void> {
+  await Promise.all(clients.map((client) => client.quit()));
+}

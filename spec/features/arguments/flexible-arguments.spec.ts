@@ -1,0 +1,151 @@
+import { expect } from 'chai';
+import { ConfigException } from 'pip-services4-commons-node';
+import { campaign, oncePer, type RedisLock } from '../../../lib';
+import { until } from '../../support/until';
+import {
+  addressesOf,
+  collectWarnings,
+  DEFAULT_TTL_MS,
+  LONG,
+  thrownBy,
+  GENEROUS_TIMEOUTS,
+  useLocks,
+  useMasters,
+} from '../../support/locks';
+
+/** For values that only JavaScript callers can pass. */
+const untyped = (value: unknown): never => value as never;
+
+describe('The arguments of a call', () => {
+  const locks = useLocks(DEFAULT_TTL_MS);
+  const masters = useMasters(1);
+  const warnings: string[] = [];
+  const open = (options: object = {}): Promise<RedisLock> => {
+    warnings.length = 0;
+    return locks.open(
+      { connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } },
+      collectWarnings(warnings),
+    );
+  };
+
+  it('may omit the context of open and close', async () => {
+    const lock = locks.create({ connections: addressesOf(masters) });
+    await lock.open();
+    await lock.close();
+    await lock.open();
+    const lease = await lock.mutex('key').acquire();
+    const closed = lock.close({ drain: LONG });
+
+    expect((await lease.extend(LONG)).isValid()).to.equal(true);
+    await lease.release();
+    await closed;
+  });
+
+  it('may include a synchronous callback', async () => {
+    const lock = await open();
+    const results: (number | null)[] = [
+      await lock.withLock(null, 'key', LONG, () => 1),
+      await lock.mutex('key').withLock(() => 2),
+      await oncePer(lock.mutex('key'), LONG, () => 3),
+    ];
+
+    expect(results).to.eql([1, 2, 3]);
+  });
+
+  it('may have a signal or its controller in place of the options', async () => {
+    await (await open()).mutex('key').acquire({ ttl: LONG });
+    const lock = await open({ retries: -1 });
+    const controller = new AbortController();
+    const calls = [controller.signal, controller].flatMap((given) => [
+      lock.mutex('key').acquire(untyped(given)),
+      lock.mutex('key').withLock(() => {}, untyped(given)),
+      lock.mutex('key', untyped(given)).acquire(),
+      lock.acquireLease(null, 'key', LONG, untyped(given)),
+      lock.withLock(null, 'key', LONG, untyped(given), () => {}),
+    ]);
+    const outcomes = Promise.all(calls.map((call) => call.catch((error: unknown) => error)));
+    await until(() => lock.getStatus().waiters === calls.length, 'all calls wait');
+    const reason = new RangeError('cancelled');
+    controller.abort(reason);
+
+    expect(new Set(await outcomes)).to.eql(new Set([reason]));
+    const attempt = lock.mutex('free').tryAcquire(untyped(controller.signal));
+    expect(await attempt.catch((error: unknown) => error)).to.equal(reason);
+  });
+
+  it('may have { signal } in place of the signal of a campaign, and nothing else', async () => {
+    const mutex = (await open()).mutex('leader');
+    const controller = new AbortController();
+    await campaign(mutex, () => controller.abort(), untyped({ signal: controller.signal }));
+
+    await thrownBy(
+      campaign(mutex, () => {}, untyped(5000)),
+      ConfigException,
+      'BAD_OPTION',
+    );
+  });
+
+  /** Calls a function with arguments that its types forbid. */
+  const apply = (call: (...args: never[]) => Promise<unknown>, self: unknown, ...args: unknown[]): Promise<unknown> =>
+    Reflect.apply(call, self, args) as Promise<unknown>;
+  const { signal } = new AbortController();
+  const work = (): void => {};
+  /* eslint-disable @typescript-eslint/unbound-method -- `apply` passes the receiver. */
+  const ignored: readonly (readonly [call: string, argument: string, (lock: RedisLock) => Promise<unknown>])[] = [
+    ['acquire', 'a Map', (lock) => lock.mutex('key').acquire(untyped(new Map([['ttl', 5000]])))],
+    ['tryAcquireLease', 'a Promise', (lock) => lock.tryAcquireLease(null, 'key', LONG, untyped(Promise.resolve({})))],
+    ['oncePer', 'a Date', (lock) => oncePer(lock.mutex('key'), LONG, work, untyped(new Date()))],
+    ['oncePer', 'a trailing signal', (lock) => apply(oncePer, null, lock.mutex('key'), LONG, work, {}, signal)],
+    ['withLock', 'a trailing signal', (lock) => apply(lock.mutex('key').withLock, lock.mutex('key'), work, {}, signal)],
+    ['acquire', 'a trailing signal', (lock) => apply(lock.mutex('key').acquire, lock.mutex('key'), {}, signal)],
+    ['acquireLease', 'a trailing signal', (lock) => apply(lock.acquireLease, lock, null, 'key', LONG, {}, signal)],
+    ['tryAcquireLock', 'a timeout', (lock) => apply(lock.tryAcquireLock, lock, null, 'key', LONG, 5000)],
+    ['release', 'a number', async (lock) => (await lock.mutex('key').acquire()).release(untyped(5000))],
+    ['open', 'a signal', (lock) => lock.open(untyped(signal))],
+    ['open', 'a timeout', (lock) => lock.open(untyped({ timeout: 5000 }))],
+    ['close', 'a number', (lock) => lock.close(untyped(5000))],
+    ['close', 'a misspelled drain', (lock) => lock.close(untyped({ drainMs: 5000 }))],
+    ['close', 'a drain with transposed letters', (lock) => lock.close(untyped({ drian: 5000 }))],
+  ];
+  /* eslint-enable @typescript-eslint/unbound-method */
+  for (const [name, argument, call] of ignored) {
+    it(`cause a warning if ${name}() gets ${argument} that it cannot use`, async () => {
+      await call(await open());
+
+      expect(warnings.filter((warning) => warning.startsWith(`${name}() ignores`))).to.have.lengthOf(1);
+    });
+  }
+
+  it('cause no warning if release() gets none, or gets its options', async () => {
+    const mutex = (await open()).mutex('key');
+    await (await mutex.acquire()).release();
+    await (await mutex.acquire()).release({ keepFor: 1000 });
+
+    expect(warnings.filter((warning) => warning.startsWith('release() ignores'))).to.eql([]);
+  });
+
+  it('cause no warning if close() rejects them, or if they are meant as a context', async () => {
+    const lock = await open();
+    await thrownBy(lock.close(untyped({ Drain: 5000 })), ConfigException, 'BAD_OPTION');
+    await lock.close(untyped({ trace_id: '1', domain: 'orders' }));
+
+    expect(warnings.filter((warning) => warning.startsWith('close() ignores'))).to.eql([]);
+  });
+
+  const advised: readonly (readonly [advice: string, (lock: RedisLock) => unknown])[] = [
+    ['The period must be', (lock) => oncePer(lock.mutex('key'), untyped('5000'), work)],
+    ['ttl, null, signal)', (lock) => lock.acquireLock(null, 'key', LONG, untyped(signal))],
+    ['{ within: lease }', async (lock) => lock.mutex('a').withLock(work, untyped(await lock.mutex('b').acquire()))],
+    ['controller.signal', (lock) => lock.mutex('key').acquire({ signal: untyped(new AbortController()) })],
+    ['as an array', (lock) => lock.mutex('a', untyped('b'))],
+  ];
+  for (const [advice, call] of advised) {
+    it(`are rejected with the advice "${advice}"`, async () => {
+      const outcome = await open()
+        .then(call)
+        .catch((error: unknown) => error);
+
+      expect(outcome).to.have.property('message').that.includes(advice);
+    });
+  }
+});

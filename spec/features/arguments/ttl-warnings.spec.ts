@@ -1,0 +1,86 @@
+import { expect } from 'chai';
+import { Descriptor, oncePer, References, type RedisLock } from '../../../lib';
+import { addressesOf, useLocks, useMasters } from '../../support/locks';
+
+describe('Warnings about a TTL', () => {
+  const locks = useLocks();
+  const masters = useMasters(3);
+  let warnings: string[];
+
+  async function open(options: object, connections: readonly unknown[] = addressesOf(masters)): Promise<RedisLock> {
+    warnings = [];
+    const warn = (_context: unknown, message: string): void => void warnings.push(message);
+    const silent = (): void => {};
+    const logger = { warn, info: silent, error: silent, trace: silent };
+    const references = new References();
+    references.put(new Descriptor('app', 'logger', 'x', 'y', '1.0'), logger);
+    return locks.open({ connections, options }, references);
+  }
+
+  it('are logged for a TTL below twice node_timeout, once per instance', async () => {
+    const lock = await open({ node_timeout: 30_000 });
+    await lock.acquireLock('123', 'enough', 60_000);
+    expect(warnings).to.eql([]);
+    await lock.acquireLock('123', 'short', 59_999);
+    await lock.tryAcquireLock('123', 'shorter', 50_000);
+
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.include('59999 ms is shorter than twice options.node_timeout (30000 ms)');
+  });
+
+  it('cover the default TTL and the TTL of an adopted lease', async () => {
+    const lock = await open({ node_timeout: 30_000, ttl: 40_000 });
+    await lock.acquire('123', 'key');
+    expect(warnings).to.have.length(1);
+
+    const [previous, successor] = [await open({ node_timeout: 100 }), await open({ node_timeout: 20_000 })];
+    const lease = await previous.acquireLease('123', 'other key', 30_000);
+    await successor.adoptLease('123', lease.handOver());
+    expect(warnings).to.have.length(1);
+  });
+
+  it('name the period of oncePer if that is what is too short, and still cover a later TTL', async () => {
+    const lock = await open({ node_timeout: 30_000 });
+    await oncePer(lock.mutex('job', { ttl: 60_000 }), 20_000, () => {});
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.include('The period of a job').and.include('Use a longer period');
+
+    await lock.acquireLock('123', 'short', 50_000);
+    expect(warnings).to.have.length(2);
+    expect(warnings[1]).to.include('A TTL of 50000 ms');
+  });
+
+  it('cover a TTL above the restart guard', async () => {
+    const lock = await open({ node_timeout: 30_000, restart_guard: 40_000 });
+    await lock.acquireLock('123', 'short', 30_000);
+    for (const key of ['long', 'longer']) await lock.acquireLock('123', key, 60_000);
+
+    expect(warnings).to.have.length(2);
+    expect(warnings[1]).to.include('options.restart_guard (40000 ms)').and.include('most masters');
+  });
+
+  it('give the user of a single server a reason that applies to it', async () => {
+    const lock = await open({ restart_guard: 40_000, node_timeout: 30_000 }, addressesOf(masters).slice(0, 1));
+    await lock.acquireLock('123', 'long', 60_000);
+
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.include('if its holder crashes').and.not.include('masters');
+  });
+
+  it('give advice that applies to a long keepFor, which is not renewed', async () => {
+    for (const count of [1, masters.length]) {
+      const lock = await open({ restart_guard: 60_000 }, addressesOf(masters).slice(0, count));
+      const lease = await lock.mutex(`cooldown/${count}`, { ttl: 60_000 }).acquire();
+      await lease.release({ keepFor: 90_000 });
+
+      expect(warnings.at(-1)).to.match(/keepFor or TTL of 90000 ms.*For a keepFor, [^.]*options\.restart_guard/);
+    }
+  });
+
+  it('are not logged for the short maxHold with which a test loses a memory lock', async () => {
+    const lock = await open({}, ['memory://ttl-warnings']);
+    await lock.mutex('key', { maxHold: 900, timeout: 60_000 }).acquire();
+
+    expect(warnings.filter((warning) => warning.includes('TTL of'))).to.eql([]);
+  });
+});

@@ -1,0 +1,26 @@
+import { Redis } from 'ioredis';
+import { RedisLock } from '../../../lib';
+
+/**
+ * A program that configures a lock from injected clients, and then closes only the clients. It prints `closed`, and
+ * should exit by itself. The arguments are the state to leave the lock in, followed by the ports of the masters.
+ */
+async function main(): Promise<void> {
+  const [, , state, ...ports] = process.argv;
+  const clients = ports.map((port) => new Redis({ port: Number(port), host: '127.0.0.1' }));
+  const lock = new RedisLock(clients, { node_timeout: 3_000 });
+  if (state !== 'unused') {
+    const lease = await lock.mutex('key', { autoRenew: true }).acquire();
+    if (state === 'released') await lease.release();
+  }
+  if (state === 'disconnected') {
+    console.log('held');
+    // The test kills a master now.
+    while (lock.getStatus().masters.every((master) => master.state === 'ready'))
+      await new Promise((resolve) => setTimeout(resolve, 10));
+  }
+  for (const client of clients) client.disconnect();
+  console.log('closed');
+}
+
+void main();

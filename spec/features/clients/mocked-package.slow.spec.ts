@@ -1,0 +1,14 @@
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect } from 'chai';
+import { TYPESCRIPT } from '../../support/typescript';
+
+describe('Importing the library', () => {
+  it('works if a test has replaced ioredis with a mock', async () => {
+    const args = [...TYPESCRIPT, join(__dirname, 'mockedPackage.ts')];
+    const { stdout } = await promisify(execFile)(process.execPath, args, { env: { ...process.env, NODE_ENV: 'test' } });
+
+    expect(stdout.trim()).to.equal('one holder');
+  });
+});

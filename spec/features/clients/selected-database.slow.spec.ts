@@ -1,0 +1,149 @@
+import { once } from 'node:events';
+import { expect } from 'chai';
+import type { Redis } from 'ioredis';
+import { stub } from 'sinon';
+import { type RedisClient, RedisLock } from '../../../lib';
+import { RedisServer } from '../../support/RedisServer';
+import { collectWarnings, GENEROUS_TIMEOUTS } from '../../support/locks';
+import { until } from '../../support/until';
+
+/** The members of the `redis` clients that these specs use. The types of the versions are incompatible. */
+interface NodeRedis extends RedisClient, NodeJS.EventEmitter {
+  connect(): Promise<unknown>;
+  disconnect(): Promise<unknown>;
+  end(flush: boolean): void;
+  select(db: number | string, callback?: () => void): Promise<unknown>;
+  sendCommand(args: string[]): Promise<unknown>;
+}
+
+interface Package {
+  createClient(options: object): NodeRedis;
+  readonly default: new (url: string, options?: object) => Redis;
+}
+
+// eslint-disable-next-line @typescript-eslint/no-require-imports
+const load = (name: string): Package => require(name) as Package;
+
+describe('A client that has selected another database', () => {
+  let server: RedisServer;
+  let url = '';
+  let warnings: string[] = [];
+  const cleanups: (() => unknown)[] = [];
+
+  before(async () => {
+    server = await RedisServer.start();
+    url = `redis://127.0.0.1:${server.port}`;
+    await server.command('ACL', 'SETUSER', 'limited', 'on', '>secret', '~*', '&*', '+@all', '-client');
+  });
+  afterEach(async () => {
+    for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
+    await server.command('FLUSHALL');
+    warnings = [];
+  });
+  after(() => server.stop());
+
+  async function open(client: RedisClient): Promise<RedisLock> {
+    const lock = new RedisLock(client, GENEROUS_TIMEOUTS);
+    cleanups.push(() => lock.close(null));
+    lock.setReferences(collectWarnings(warnings));
+    await lock.open(null);
+    return lock;
+  }
+
+  /** Acquires a lock with the client's settings, and returns the databases that then contain keys. */
+  async function databasesUsedBy(client: RedisClient): Promise<string[]> {
+    await (await open(client)).mutex('orders/17', { ttl: 60_000 }).acquire();
+    return String(await server.command('INFO', 'keyspace')).match(/^db\d+/gm) ?? [];
+  }
+
+  async function connect(name: string, options: object = {}): Promise<NodeRedis> {
+    const client = load(name).createClient({ url, ...options });
+    cleanups.push(() => client.disconnect());
+    await client.connect();
+    return client;
+  }
+
+  it('causes no warning if it cannot report its database during an outage', async () => {
+    const ownServer = await RedisServer.start();
+    cleanups.push(() => ownServer.stop());
+    const client = await connect('redis', { url: `redis://127.0.0.1:${ownServer.port}` });
+    await open(client);
+    // Only the lock loses its connection, because the client's attempts to reconnect would leave a timer behind.
+    await client.sendCommand(['CONFIG', 'SET', 'requirepass', 'unknown']);
+    await client.sendCommand(['CLIENT', 'KILL', 'USER', 'default']);
+    const sendCommand = stub(client, 'sendCommand').rejects();
+    await until(() => sendCommand.callCount > 1, 'the client has been asked twice');
+
+    expect(warnings.join()).not.to.include('CLIENT INFO');
+  });
+
+  it('locks in database 0, without a warning, if its db is NaN', async () => {
+    const client = new (load('ioredis').default)(url, { db: NaN, lazyConnect: true });
+
+    expect(await databasesUsedBy(client)).to.deep.equal(['db0']);
+    expect(warnings).to.deep.equal([]);
+  });
+
+  for (const name of ['ioredis', 'ioredis5', 'ioredis4', 'iovalkey']) {
+    it(`locks in that database with ${name}, even while the client reconnects`, async () => {
+      const client = new (load(name).default)(url);
+      cleanups.push(() => client.disconnect());
+      await client.select(2);
+      client.disconnect(true);
+      await once(client, 'connect');
+
+      expect(await databasesUsedBy(client)).to.deep.equal(['db2']);
+      expect(warnings).to.deep.equal([]);
+    });
+  }
+
+  for (const isAwaited of [true, false]) {
+    it(`locks in that database with redis3 ${isAwaited ? 'after' : 'before'} the reply to SELECT`, async () => {
+      const client = load('redis3').createClient({ url });
+      cleanups.push(() => client.end(true));
+      const selected = new Promise<void>((resolve) => void client.select('2', resolve));
+      if (isAwaited) await selected;
+
+      expect(await databasesUsedBy(client)).to.deep.equal(['db2']);
+    });
+  }
+
+  for (const name of ['redis4', 'redis', 'redis6']) {
+    it(`locks in that database with ${name}, and warns that earlier releases do not`, async () => {
+      const client = await connect(name, { database: 1 });
+      await client.select(2);
+
+      expect(await databasesUsedBy(client)).to.deep.equal(['db2']);
+      expect(warnings).to.have.length(1);
+    });
+
+    it(`causes no warning with ${name} if it is the configured database`, async () => {
+      expect(await databasesUsedBy(await connect(name, { database: 1 }))).to.deep.equal(['db1']);
+      expect(warnings).to.deep.equal([]);
+    });
+  }
+
+  it('locks in that database with redis4 in legacy mode', async () => {
+    const client = await connect('redis4', { legacyMode: true });
+    await new Promise<void>((resolve) => void client.select(2, resolve));
+
+    expect(await databasesUsedBy(client)).to.deep.equal(['db2']);
+  });
+
+  it('falls back to the configured database with a warning while a command blocks the client', async () => {
+    const client = await connect('redis');
+    client.sendCommand(['BLPOP', 'jobs', '0']).catch(() => {});
+
+    expect(await databasesUsedBy(client)).to.deep.equal(['db0']);
+    expect(warnings.join()).to.include('CLIENT INFO');
+  });
+
+  it('warns if CLIENT INFO is denied, unless the options of the client name a database', async () => {
+    const credentials = { username: 'limited', password: 'secret' };
+    const count = (): number => warnings.filter((warning) => warning.includes('which database')).length;
+    await open(await connect('redis', { ...credentials, database: 0 }));
+    expect(count()).to.equal(0);
+    await open(await connect('redis', credentials));
+    expect(count()).to.equal(1);
+  });
+});

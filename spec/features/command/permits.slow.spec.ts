@@ -1,0 +1,81 @@
+import { expect } from 'chai';
+import type { LockInfo } from '../../../lib';
+import { PATIENT_MS, until } from '../../support/until';
+import { useLocks, useMasters } from '../../support/locks';
+import { urisOf, useCommand, type Ended } from '../../support/command';
+
+const LONG = 600_000;
+
+describe('The redlock command with semaphores and read locks', function () {
+  // Every command starts a Node process, which is slow on a busy machine.
+  this.timeout(300_000);
+  const masters = useMasters(3);
+  const locks = useLocks(Infinity);
+  const start = useCommand(() => urisOf(masters));
+  const run = (...args: readonly string[]): Promise<Ended> => start(args).ended;
+  const open = locks.opener(masters);
+  const ownersIn = (table: string): readonly string[] => table.match(/web-\d(?= )/g) ?? [];
+
+  it('runs as many commands at a time as there are permits', async () => {
+    const lock = await open({ owner: 'web-1' });
+    const lease = await lock.acquireLease(null, 'reports', LONG, { places: 2 });
+    const attempt = ['run', 'reports', '--places', '2', '--timeout', '0', '--', 'echo', 'ran'];
+    expect(await run(...attempt)).to.include({ code: 0, output: 'ran\n' });
+
+    const other = await lock.acquireLease(null, 'reports', LONG, { places: 2 });
+    expect(await run(...attempt)).to.include({ code: 75, output: '' });
+    await Promise.all([lease.release(), other.release()]);
+  });
+
+  it('runs alongside a reader with --shared, but not without it', async () => {
+    const lock = await open({ owner: 'web-1' });
+    const lease = await lock.acquireLease(null, 'prices', LONG, { shared: true });
+    const attempt = ['run', 'prices', '--timeout', '0'];
+    expect(await run(...attempt, '--shared', '--', 'echo', 'ran')).to.include({ code: 0, output: 'ran\n' });
+    expect(await run(...attempt, '--', 'echo', 'ran')).to.include({ code: 75, output: '' });
+    await lease.release();
+  });
+
+  it('shows the holders of all permits, and releases a single permit', async () => {
+    const holders = await Promise.all(['web-1', 'web-2'].map((owner) => open({ owner })));
+    await Promise.all(holders.map((lock) => lock.acquireLease(null, 'reports', LONG, { places: 5 })));
+    const info = JSON.parse((await run('inspect', 'reports', '--json')).output) as LockInfo;
+    expect(info.isHeld).to.equal(true);
+    expect(info.holders.map(({ owner }) => owner)).to.have.members(['web-1', 'web-2']);
+
+    const { output } = await run('list');
+    expect(ownersIn(output)).to.have.members(['web-1', 'web-2']);
+    const [permitKey = ''] = /^reports redlock:place:\d(?= )/m.exec(output) ?? [];
+    expect((await run('release', permitKey, '--force')).output).to.match(
+      /^Released the lock "reports .*", held by web-\d\. /,
+    );
+    expect(ownersIn((await run('inspect', 'reports')).output)).to.have.lengthOf(1);
+  });
+
+  it('shows the free permits, and releases all permits by the name of the semaphore', async () => {
+    const holders = await Promise.all(['web-1', 'web-2'].map((owner) => open({ owner })));
+    await Promise.all(holders.map((lock) => lock.acquireLease(null, 'reports', LONG, { places: 5 })));
+    expect((await run('inspect', 'reports')).output).to.include('Free permits: 3 of 5');
+
+    expect(JSON.parse((await run('release', 'reports', '--force', '--json')).output)).to.have.lengthOf(2);
+    expect(await holders[0]?.inspect(null, 'reports')).to.include({ isHeld: false });
+  });
+
+  it('lists each reader of a key', async () => {
+    const readers = await Promise.all(['web-1', 'web-2'].map((owner) => open({ owner })));
+    await Promise.all(readers.map((lock) => lock.acquireLease(null, 'prices', LONG, { shared: true })));
+    expect(ownersIn((await run('list')).output)).to.have.members(['web-1', 'web-2']);
+  });
+
+  it('reports who holds the permits while it waits', async () => {
+    const lock = await open({ owner: 'web-1' });
+    const lease = await lock.acquireLease(null, 'reports', LONG, { places: 1 });
+    const { child, ended } = start(['run', 'reports', '--places', '1', '--verbose', '--', 'echo', 'ran']);
+    let printed = '';
+    child.stderr?.on('data', (text: string) => (printed += text));
+    await until(() => printed.includes('waiting'), 'the command reports its wait', PATIENT_MS);
+    await lease.release();
+    expect(await ended).to.include({ code: 0, output: 'ran\n' });
+    expect(printed).to.match(/^redlock: waiting for the lock "reports", held by web-1 since \S+\n$/);
+  });
+});

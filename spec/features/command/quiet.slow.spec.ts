@@ -1,0 +1,48 @@
+import { expect } from 'chai';
+import { freePort } from '../../support/freePort';
+import { RedisServer } from '../../support/RedisServer';
+import { useCommand } from '../../support/command';
+
+describe('The redlock command without a terminal', function () {
+  this.timeout(300_000);
+  let servers: readonly RedisServer[];
+  const healthy = (): string => servers.map(({ uri }) => uri).join();
+  const start = useCommand(healthy);
+  const startInOutage = useCommand(healthy, { connect_timeout: 500 });
+  const job = (key: string, ...flags: readonly string[]) => ['run', key, '--skip', ...flags, '--', 'true'];
+
+  before(async () => {
+    const args = ['--maxmemory', '1gb', '--maxmemory-policy', 'volatile-lru', '--rename-command', 'CLIENT', ''];
+    servers = await Promise.all([1, 2, 3].map(() => RedisServer.start({ args })));
+  });
+  after(() => Promise.all(servers.map((server) => server.stop())));
+
+  it("gives advice about the servers' settings only in status, or with --verbose", async () => {
+    for (const args of [job('advice'), ['run', 'advice', '--', 'true'], ['list'], ['inspect', 'advice']]) {
+      expect((await start(args).ended).errors, args.join(' ')).to.equal('');
+    }
+    for (const args of [['status'], job('advice', '--verbose')]) {
+      expect((await start(args).ended).errors, args.join(' '))
+        .to.include('volatile-lru')
+        .and.include('CLIENT');
+    }
+  });
+
+  it('prints nothing if it skips the job while a master is down, and reports that master if it runs the job', async () => {
+    await start(job('first use')).ended;
+    await servers[2]?.kill();
+    const args = job('nightly', '--once-per', '50s');
+
+    const ran = await start(args).ended;
+    expect(ran.code).to.equal(0);
+    expect(ran.errors).to.include('ECONNREFUSED');
+    expect(await start(args).ended).to.deep.equal({ code: 0, output: '', errors: '' });
+  });
+
+  it('prints the warnings that it held back if it fails', async () => {
+    const { code, errors } = await startInOutage(job('failed'), `redis://127.0.0.1:${await freePort()}`).ended;
+
+    expect(code).to.equal(69);
+    expect(errors).to.match(/cannot vote[^]*could not be opened/);
+  });
+});

@@ -1,0 +1,90 @@
+import { expect } from 'chai';
+import type { RedisLock } from '../../../lib';
+import { addressesOf, LONG, setForeignLock, useLocks, useMasters, useProxies } from '../../support/locks';
+import { blockEventLoop } from '../../support/block';
+import { startServers } from '../../support/masters';
+import { until } from '../../support/until';
+
+/** Runs pending promise callbacks without yielding to the event loop. */
+async function flushMicrotasks(): Promise<void> {
+  for (let iteration = 0; iteration < 200; iteration += 1) await Promise.resolve();
+}
+
+describe('A process whose event loop is blocked', () => {
+  const locks = useLocks();
+  const masters = useMasters(3, startServers);
+  const proxies = useProxies(masters);
+  const errorsOf = (lock: RedisLock): readonly unknown[] => lock.getStatus().masters.map(({ lastError }) => lastError);
+
+  it('does not count that time against the timeout of open', async () => {
+    const options = { connect_timeout: 1000, node_timeout: 2000, restart_guard: 1000 };
+    const lock = locks.create({ connections: addressesOf(proxies), options });
+    // The remaining steps take several round trips.
+    for (const proxy of proxies) proxy.delay(10);
+    const opening = lock.open(null);
+    await until(() => proxies.every(({ connections }) => connections === 1), 'the instance is connecting');
+    blockEventLoop(1500);
+    await opening;
+
+    expect(lock.getStatus().masters.map(({ state }) => state)).to.deep.equal(['ready', 'ready', 'ready']);
+  });
+
+  it('keeps connections that were established during the stall', async () => {
+    const lock = locks.create({ connections: addressesOf(masters), options: { node_timeout: 200, restart_guard: 0 } });
+    const opening = lock.open(null);
+    await flushMicrotasks();
+    blockEventLoop(400);
+    await opening;
+
+    expect(errorsOf(lock)).to.deep.equal([null, null, null]);
+  });
+
+  it('reports a held lock as held, even if the TTL of its own attempt has passed', async () => {
+    const lock = await locks.open({ connections: addressesOf(masters), options: { node_timeout: LONG } });
+    await Promise.all(masters.map((master) => setForeignLock(master, 'key')));
+    const trying = lock.tryAcquireLock(null, 'key', 100);
+    await flushMicrotasks();
+    blockEventLoop(200);
+
+    expect(await trying).to.equal(false);
+  });
+
+  it('gets a lock that was released during its last retry delay', async () => {
+    const holder = await locks.open({ connections: addressesOf(masters) });
+    const options = { retries: 1, retry_timeout: 1000, retry_jitter: 0 };
+    const waiter = await locks.open({ connections: addressesOf(masters), options });
+    await holder.acquireLock(null, 'key', LONG);
+    const waiting = waiter.acquireLock(null, 'key', LONG);
+    const countSubscriptions = async (): Promise<number> =>
+      (await Promise.all(masters.map((master) => master.command('PUBSUB', 'CHANNELS')))).flat().length;
+    await until(async () => (await countSubscriptions()) === 3, 'the waiter has subscribed');
+    const releasing = holder.releaseLock(null, 'key');
+    await flushMicrotasks();
+    blockEventLoop(1500);
+
+    await Promise.all([releasing, waiting]);
+    expect(waiter.getStatus().held).to.equal(1);
+  });
+
+  it('makes an attempt for each of many locks, even though their timeouts have passed', async () => {
+    const lock = await locks.open({ connections: addressesOf(masters), options: { node_timeout: 300 } });
+    const keys = Array.from({ length: 300 }, (_, index) => `key ${index}`);
+    const acquiring = keys.map((key) => lock.acquireLock(null, key, LONG, 100));
+    await flushMicrotasks();
+    // Longer than both timeouts, but within the round limit of 2 s.
+    blockEventLoop(1000);
+
+    await Promise.all(acquiring);
+    expect(lock.getStatus().held).to.equal(keys.length);
+  });
+
+  it('retries an acquire whose round exceeded the round limit', async () => {
+    const lock = await locks.open({ connections: addressesOf(masters) });
+    const trying = [lock.tryAcquireLock(null, 'key', LONG), lock.acquireLease(null, 'other', LONG, { fencing: true })];
+    await flushMicrotasks();
+    blockEventLoop(2100);
+
+    expect(await Promise.all(trying)).to.have.property('0', true);
+    expect(lock.getStatus().held).to.equal(2);
+  });
+});

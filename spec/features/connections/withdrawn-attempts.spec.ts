@@ -1,0 +1,85 @@
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect } from 'chai';
+import { createSandbox } from 'sinon';
+import type { RedisLock } from '../../../lib';
+import { Handshake } from '../../../lib/master/connection/Handshake';
+import { useServers } from '../../support/admission';
+import { addressesOf, collectWarnings, LONG, useLocks } from '../../support/locks';
+import type { Master } from '../../support/Master';
+import { redisCli } from '../../support/redisCli';
+import { TcpProxy } from '../../support/TcpProxy';
+import { until } from '../../support/until';
+import { Orphans } from '../../../lib/master/orphans/Orphans';
+
+async function backUp(master: Master): Promise<void> {
+  await master.command('CONFIG', 'SET', 'repl-diskless-sync-delay', 0);
+  const [, folder = ''] = (await master.command('CONFIG', 'GET', 'dir')) as string[];
+  await promisify(execFile)(await redisCli(), ['-p', String(master.port), '--rdb', join(folder, 'backup.rdb')]);
+}
+
+describe('A master whose connection is replaced between an acquire and its release', () => {
+  const locks = useLocks();
+  const masters = useServers(3);
+  const sandbox = createSandbox();
+  afterEach(() => sandbox.restore());
+
+  const firstMaster = (): Master => masters[0] ?? expect.fail('there is no server');
+
+  /** Acquires and releases a lock, and holds the next handshake back until after the release. */
+  async function lockAcrossReconnection(
+    lock: RedisLock,
+    beforeAcquire: () => unknown,
+    afterAcquire?: () => void,
+  ): Promise<void> {
+    const isReady = (): boolean => lock.getStatus().masters.every(({ state }) => state === 'ready');
+    await until(isReady, 'all masters are ready');
+    let resume = (): void => {};
+    const resumed = new Promise<void>((resolve) => (resume = resolve));
+    const handshake = sandbox.stub(Handshake.prototype, 'run');
+    handshake.callsFake(async function (this: Handshake, ...args) {
+      await resumed;
+      return handshake.wrappedMethod.apply(this, args);
+    });
+    await beforeAcquire();
+
+    const lease = await lock.acquireLease(null, 'key', LONG);
+    afterAcquire?.();
+    await until(() => handshake.called, 'the master has a new connection');
+    await lease.release();
+    resume();
+    await until(isReady, 'all masters are ready again');
+  }
+
+  const events: Record<string, (master: Master) => Promise<unknown>> = {
+    'a backup': backUp,
+    'SCRIPT FLUSH': (master) => master.command('SCRIPT', 'FLUSH'),
+  };
+  for (const [event, cause] of Object.entries(events)) {
+    it(`is not reported as rejecting locks after ${event}`, async () => {
+      const warnings: string[] = [];
+      const lock = await locks.open({ connections: addressesOf(masters) }, collectWarnings(warnings));
+      await lockAcrossReconnection(lock, () => cause(firstMaster()));
+
+      expect(warnings.filter((warning) => warning.includes('rejecting all locks'))).to.deep.equal([]);
+    });
+  }
+
+  it('is assumed to have an acquire on its way if no reply arrived', async () => {
+    const proxy = await TcpProxy.start(firstMaster().port);
+    const addOrphan = sandbox.spy(Orphans.prototype, 'add');
+    try {
+      const lock = await locks.open({ connections: addressesOf([proxy, ...masters.slice(1)]) });
+      await lockAcrossReconnection(
+        lock,
+        () => proxy.halfOpen(),
+        () => proxy.cut(),
+      );
+
+      expect(addOrphan.args.map(([, , hasRun]) => hasRun)).to.include(false);
+    } finally {
+      await proxy.close();
+    }
+  });
+});

@@ -1,0 +1,40 @@
+import { expect } from 'chai';
+import { Redis } from 'ioredis';
+import * as redlock from 'redlock';
+import * as moved from '../../../lib/redlock';
+import type { Master } from '../../support/Master';
+import { startMasters } from '../../support/masters';
+import { until } from '../../support/until';
+import { PROGRAMS, type Library } from './programs';
+
+describe('A program for redlock 5', () => {
+  let masters: readonly Master[] = [];
+
+  before(async () => {
+    masters = await startMasters(1);
+  });
+  after(async () => {
+    await Promise.all(masters.map((master) => master.stop()));
+  });
+
+  for (const [title, [seen, program]] of Object.entries(PROGRAMS)) {
+    describe(`that ${title}`, () => {
+      let client: Redis;
+
+      beforeEach(async () => {
+        client = new Redis({ host: masters[0]?.host ?? '', port: masters[0]?.port ?? 0 });
+        await client.flushall();
+      });
+      afterEach(async () => {
+        client.disconnect();
+        await until(() => client.status === 'end', 'the client has ended');
+      });
+
+      it('behaves the same with redlock and with this library', async () => {
+        expect(await program(redlock as unknown as Library, client)).to.deep.equal(seen);
+        await client.flushall();
+        expect(await program(moved, client)).to.deep.equal(seen);
+      });
+    });
+  }
+});

@@ -1,0 +1,49 @@
+import { expect } from 'chai';
+import type { RedisLock } from '../../../lib';
+import { AUX_KEY_PREFIX } from '../../../lib/storage/constants';
+import { tokenFactory } from '../../../lib/protocol/token';
+import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../../support/locks';
+import type { Master } from '../../support/Master';
+import { until } from '../../support/until';
+
+describe('A forced release', () => {
+  const locks = useLocks();
+  const masters = useMasters(3);
+
+  async function open(): Promise<RedisLock> {
+    const options = { ...GENEROUS_TIMEOUTS, logger: { warn() {} } };
+    const lock = await locks.open({ connections: addressesOf(masters), options });
+    await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
+    return lock;
+  }
+
+  it('is not undone by a holder that still finds its lock on another master', async () => {
+    const [reached, missed, down] = masters as readonly [Master, Master, Master];
+    const [holder, operator] = [await open(), await open()];
+    const lease = await holder.acquireLease(null, 'key', LONG);
+    await until(() => existsOnAll(masters, 'key'), 'every master has the lock');
+    const token = String(await missed.command('GET', 'key'));
+    await down.kill();
+    expect(await operator.forceRelease(null, 'key')).to.have.length(1);
+    // This is what the holder finds if the deletion has not reached this master yet.
+    await missed.command('SET', 'key', token, 'PX', LONG);
+
+    expect(await lease.extend(LONG).catch((error: unknown) => error)).to.have.property('code', 'NO_QUORUM');
+    expect(await reached.command('EXISTS', 'key')).to.equal(0);
+    const [revocation = ''] = (await reached.command('KEYS', `${AUX_KEY_PREFIX}*`)) as readonly string[];
+    expect(await reached.command('PTTL', revocation)).to.be.above(lease.remaining());
+  });
+
+  it("removes all readers while a writer's attempt has the key on one master", async () => {
+    const lock = await open();
+    const { read } = lock.readWriteLock('key', { ttl: LONG, autoRenew: false });
+    await Promise.all([read.acquire(), read.acquire()]);
+    const isEverywhere = async (): Promise<boolean> =>
+      (await lock.inspect(null, 'key')).holders.every((holder) => holder.masters.length === masters.length);
+    await until(isEverywhere, 'every master has both readers');
+    await masters[2]?.command('SET', 'key', tokenFactory('writer')(), 'PX', LONG);
+
+    expect(await lock.forceRelease(null, 'key')).to.have.length(2);
+    expect((await lock.inspect(null, 'key')).holders.map(({ owner }) => owner)).to.eql(['writer']);
+  });
+});

@@ -1,0 +1,115 @@
+import { expect } from 'chai';
+import { InvalidStateException } from 'pip-services4-commons-node';
+import { campaign, oncePer, type Lease, type RedisLock } from '../../../lib';
+import { gate } from '../../support/gate';
+import { until } from '../../support/until';
+import {
+  addressesOf,
+  collectWarnings,
+  existsOnNone,
+  LONG,
+  thrownBy,
+  GENEROUS_TIMEOUTS,
+  useLocks,
+  useMasters,
+} from '../../support/locks';
+
+describe('Closing with a drain', () => {
+  const locks = useLocks();
+  const masters = useMasters(3);
+  const config = () => ({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ttl: LONG } });
+  const open = (): Promise<RedisLock> => locks.open(config());
+
+  for (const passesLease of [true, false]) {
+    const within = (lease: Lease): Lease | null => (passesLease ? lease : null);
+
+    describe(passesLease ? 'with `within`' : 'without `within`', () => {
+      it('serves the nested calls that a running callback starts', async () => {
+        const lock = await open();
+        let closed: Promise<void> = Promise.resolve();
+        const results = await lock.semaphore('transfers', 5).withLock(async (lease) => {
+          closed = lock.close(null, { drain: LONG });
+          const options = { within: within(lease) };
+          return [
+            await lock.mutex('a').withLock(async () => 'ran', options),
+            (await (await lock.mutex('b').tryAcquire(options))?.release())?.kind,
+            (await (await lock.acquireLease(null, ['c', 'd'], LONG, options)).release()).kind,
+          ];
+        });
+        await closed;
+
+        expect(results).to.eql(['ran', 'released', 'released']);
+      });
+
+      it('keeps a nested call waiting, and ends the wait of an unrelated call for the same key', async () => {
+        const [lock, other] = [await open(), await open()];
+        const blocker = await other.mutex('account').acquire();
+        const account = lock.mutex('account', { timeout: LONG });
+        const unrelated = thrownBy(account.acquire(), InvalidStateException, 'CLOSED');
+        const transfer = lock
+          .mutex('transfer')
+          .withLock(async (lease) => await account.withLock(async () => 'done', { within: within(lease) }));
+        await until(() => lock.getStatus().waits.some(({ waiters }) => waiters === 2), 'both calls wait');
+        const closed = lock.close(null, { drain: LONG });
+        await unrelated;
+        await blocker.release();
+
+        expect(await transfer).to.equal('done');
+        await closed;
+      });
+    });
+  }
+
+  it('ends a nested wait with CLOSED when the drain time is up', async () => {
+    const [lock, other] = [await open(), await open()];
+    await other.mutex('account').acquire();
+    const within = await lock.mutex('transfer').acquire();
+    const closed = lock.close(null, { drain: 100 });
+
+    await thrownBy(lock.mutex('account').acquire({ within, timeout: LONG }), InvalidStateException, 'CLOSED');
+    await closed;
+  });
+
+  it('rejects a call on behalf of a lease that was released', async () => {
+    const lock = await open();
+    const [released, held] = [await lock.mutex('a').acquire(), await lock.mutex('b').acquire()];
+    await released.release();
+    const closed = lock.close(null, { drain: LONG });
+
+    await thrownBy(lock.mutex('c').acquire({ within: released }), InvalidStateException, 'NOT_OPENED');
+    await held.release();
+    await closed;
+  });
+
+  for (const retry of [false, true]) {
+    it(`runs and records a job that has just acquired its lock (retry: ${retry})`, async () => {
+      const references = collectWarnings([]);
+      const lock = await locks.open(config(), references);
+      let closed: Promise<void> | undefined;
+      // The logger's `trace` is called at the moment of the grant, before the job has its run marker.
+      Object.assign(references.getAll()[0] as object, { trace: () => (closed ??= lock.close(null, { drain: LONG })) });
+
+      expect(await oncePer(lock.mutex('job'), LONG, async () => lock.isOpen(), { retry })).to.equal(false);
+      await closed;
+      expect(await oncePer((await open()).mutex('job'), LONG, async () => 'again', { retry })).to.equal(null);
+    });
+  }
+
+  it('lets a leader finish a step that takes other locks', async () => {
+    const lock = await open();
+    const [leading, closing] = [gate(), gate()];
+    const steps: string[] = [];
+    const ended = campaign(lock.mutex('leader'), async () => {
+      leading.open();
+      await closing.passed;
+      await lock.mutex('account').withLock(async () => steps.push('booked'));
+    });
+    await leading.passed;
+    const closed = lock.close(null, { drain: LONG });
+    closing.open();
+    await Promise.all([ended, closed]);
+
+    expect(steps).to.eql(['booked']);
+    await until(() => existsOnNone(masters, 'leader'), 'the lock is free');
+  });
+});

@@ -1,0 +1,65 @@
+import { expect } from 'chai';
+import type { RedisLock } from '../../../lib';
+import { until } from '../../support/until';
+import {
+  addressesOf,
+  collectWarnings,
+  DEFAULT_TTL_MS,
+  GENEROUS_TIMEOUTS,
+  LONG,
+  useLocks,
+  useMasters,
+} from '../../support/locks';
+
+describe('A call without a time limit that waits for its own caller', () => {
+  const locks = useLocks(DEFAULT_TTL_MS);
+  const masters = useMasters(1);
+  let warnings: string[] = [];
+  let lock: RedisLock;
+
+  beforeEach(async () => {
+    warnings = [];
+    const options = { ...GENEROUS_TIMEOUTS, retries: -1 };
+    lock = await locks.open({ connections: addressesOf(masters), options }, collectWarnings(warnings));
+  });
+
+  /** Acquires the key inside the callback of `outer`, waits for the warning, and then cancels the wait. */
+  const nest = async (outer: (callback: () => Promise<void>) => Promise<void>): Promise<void> => {
+    const stop = new AbortController();
+    const waited = outer(() => lock.acquireLock(null, 'orders/17', LONG, null, stop.signal));
+    await until(() => warnings.length > 0, 'there is a warning');
+    stop.abort(new RangeError('enough'));
+
+    expect(await waited.catch((error: unknown) => error)).to.be.instanceOf(RangeError);
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.match(/^This call will wait forever for "orders\/17"/);
+  };
+
+  it('causes a warning that names the key', () => nest((callback) => lock.withLock(null, 'orders/17', LONG, callback)));
+
+  it('causes a warning inside a mutex too', () =>
+    nest((callback) => lock.mutex('orders/17', { ttl: LONG }).withLock(callback)));
+
+  it('causes no warning if it has a timeout, or wants another key', async () => {
+    await lock.withLock(null, 'orders/17', LONG, async () => {
+      await lock.withLock(null, 'orders/18', LONG, async () => {});
+      await lock.acquireLock(null, 'orders/17', LONG, 10).catch(() => {});
+    });
+    await lock.withLock(null, 'orders/17', LONG, async () => {});
+
+    expect(warnings).to.deep.equal([]);
+  });
+
+  it('is not suspected among nested readers, which can run at the same time', async () => {
+    const arrived: (() => void)[] = [];
+    const meet = (): Promise<void> =>
+      new Promise((resolve) => {
+        if (arrived.push(resolve) === 2) for (const wake of arrived) wake();
+      });
+    const read = (callback: () => Promise<unknown>): Promise<unknown> =>
+      lock.withLock(null, 'orders/17', LONG, { shared: true }, callback);
+    await read(() => Promise.all([read(meet), read(meet)]));
+
+    expect(warnings).to.deep.equal([]);
+  });
+});

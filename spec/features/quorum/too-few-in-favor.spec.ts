@@ -1,0 +1,22 @@
+import { expect } from 'chai';
+import { ConnectionException } from 'pip-services4-commons-node';
+import { existsOnAll, LONG, thrownBy, useLocks, useMasters } from '../../support/locks';
+import { until } from '../../support/until';
+
+describe('A NO_QUORUM error although a quorum of masters could vote', () => {
+  const locks = useLocks();
+  const masters = useMasters(3);
+  const open = locks.opener(masters);
+
+  it('says that too few of them were in favor', async () => {
+    const lock = await open();
+    await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
+    const lease = await lock.acquireLease(null, 'key', LONG);
+    await until(() => existsOnAll(masters, 'key'), 'every master has the lock');
+    await masters[1]?.command('DEL', 'key');
+    await masters[2]?.kill();
+    const { message } = await thrownBy(lock.adoptLease(null, lease.handOver()), ConnectionException, 'NO_QUORUM');
+
+    expect(message).to.include('2 of 3 masters could vote, but 1 of them voted against, and the quorum is 2');
+  });
+});

@@ -1,0 +1,152 @@
+import { expect } from 'chai';
+import { Descriptor, References, type RedisLock } from '../../../lib';
+import type { Master } from '../../support/Master';
+import { startMasters } from '../../support/masters';
+import { until } from '../../support/until';
+import { codeIn, PAGES, tableOf } from '../../support/pages';
+import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks, valuesOn } from '../../support/locks';
+import { Recorder } from './Recorder';
+
+const PASSWORD = 'zzhunter2zz';
+
+const EVENTS = tableOf(PAGES, 'Event', 'Log level', 'Counter', 'Pip.Services tracer');
+const MEASUREMENTS = tableOf(PAGES, 'Metric', 'Method', 'Meaning');
+
+/** The log message of each event, by counter name. */
+const LOG_MESSAGES: Readonly<Record<string, RegExp>> = {
+  'redlock.master_ready': /^Redis master \S+ is ready$/,
+  'redlock.master_recovering': /^Redis master \S+ cannot vote: recovering/,
+  'redlock.master_quarantined': /^Redis master \S+ cannot vote: quarantined/,
+  'redlock.master_refusing': /is rejecting all locks: too-few-replicas/,
+  'redlock.not_extended': /^Lock refused could not be renewed: /,
+  'redlock.master_unavailable': /^Redis master \S+ cannot vote: timeout/,
+  'redlock.acquired': /^Acquired lock /,
+  'redlock.timed_out': /^Timed out after \d+ ms waiting for lock forced$/,
+  'redlock.released': /^Released lock /,
+  'redlock.lost': /^Lost lock lost while it was held: \w+/,
+  'redlock.gone':
+    /^Lock gone was released too late: it had already expired. Use a longer TTL, or withLock, which renews the lock$/,
+  'redlock.forced':
+    /^Lock forced was taken from holder by forceRelease. Make sure that the previous holder has stopped its work$/,
+  'redlock.failed': /^Redis lock failed to acquire$/,
+};
+
+describe('The events of a lock, from a healthy run to the loss of the quorum', function () {
+  this.timeout(300_000);
+  const locks = useLocks();
+  const [logger, counters] = [new Recorder(), new Recorder()];
+  const references = References.fromTuples(
+    ...[new Descriptor('app', 'logger', 'x', 'y', '1.0'), logger.component],
+    ...[new Descriptor('app', 'counters', 'x', 'y', '1.0'), counters.component],
+  );
+  const tokens: unknown[] = [];
+  let masters: readonly Master[] = [];
+
+  const open = locks.opener(
+    () => ({ connections: addressesOf(masters), credential: { password: PASSWORD } }),
+    GENEROUS_TIMEOUTS,
+    () => references,
+  );
+  const isSeen = (counter: string) => (): boolean => counters.of('incrementOne').some(([, name]) => name === counter);
+
+  async function loseLocks(lock: RedisLock): Promise<void> {
+    const lost = await lock.acquireLease(null, 'lost', LONG);
+    await until(() => existsOnAll(masters, 'lost'), 'each master has the lock');
+    tokens.push(...(await valuesOn(masters, 'lost')));
+    await Promise.all(masters.map((master) => master.command('DEL', 'lost')));
+    await lost.extend(LONG).catch(() => {});
+    // The timeout lets the attempt be repeated if a round takes longer than this short TTL.
+    const gone = await lock.acquireLease(null, 'gone', 60, { timeout: LONG });
+    // The lease ends slightly before its keys expire, and a release in between would still find them.
+    await until(async () => (await valuesOn(masters, 'gone')).every((value) => value === null), 'the lock has expired');
+    await gone.release();
+  }
+
+  async function rejectWrites(lock: RedisLock): Promise<void> {
+    const requireReplicas = (count: number): Promise<unknown> =>
+      Promise.all(masters.map((master) => master.command('CONFIG', 'SET', 'min-replicas-to-write', count)));
+    const lease = await lock.acquireLease(null, 'refused', LONG);
+    await requireReplicas(1);
+    await lease.extend(LONG).catch(() => {});
+    await requireReplicas(0);
+    await lease.extend(LONG);
+    await lease.release();
+  }
+
+  async function causeOutages(lock: RedisLock): Promise<void> {
+    const impatient = await open({ node_timeout: 200 });
+    await masters[0]?.pause();
+    await until(async () => {
+      await impatient.tryAcquireLock(null, 'hung', LONG).catch(() => {});
+      return isSeen('redlock.master_unavailable')();
+    }, 'the hung master is reported as unavailable');
+    await masters[0]?.resume();
+    await impatient.close(null);
+    const flush = (count: number): Promise<unknown> =>
+      Promise.all(masters.slice(0, count).map((master) => master.command('FLUSHALL')));
+    let tries = 0;
+    const attempt = async (): Promise<void> => {
+      tries += 1;
+      await lock.tryAcquireLock(null, `key ${tries}`, LONG).catch(() => {});
+    };
+    const areReady = (): boolean => lock.getStatus().masters.every(({ state }) => state === 'ready');
+    await until(areReady, 'all masters are ready');
+    await flush(1);
+    await until(async () => attempt().then(isSeen('redlock.master_recovering')), 'one master is recovering');
+    await until(areReady, 'all masters are ready again');
+    await flush(2);
+    await until(
+      async () => attempt().then(isSeen('redlock.master_quarantined')),
+      'the masters are quarantined after a majority lost data',
+    );
+    await until(async () => attempt().then(isSeen('redlock.failed')), 'there is no quorum');
+  }
+
+  before(async () => {
+    masters = await startMasters(3, { args: ['--requirepass', PASSWORD] });
+  });
+  after(async () => {
+    await Promise.all(masters.map((master) => master.stop()));
+  });
+
+  it('are counted, measured and logged as documented, and contain no secret', async () => {
+    const [lock, holder] = [await open({ owner: 'us' }), await open({ owner: 'holder' })];
+    const lease = await lock.acquireLease(null, 'key', LONG);
+    await lease.extend(LONG);
+    await lease.release();
+    await holder.acquireLock(null, 'forced', LONG);
+    await lock.acquireLock(null, 'forced', LONG, 0).catch(() => {});
+    await lock.forceRelease(null, 'forced');
+    await loseLocks(lock);
+    await rejectWrites(lock);
+    await causeOutages(lock);
+    await lock.close(null);
+
+    const counted = new Set(counters.of('incrementOne').map(([, name]) => name));
+    const measured = new Set(
+      [...counters.of('stats'), ...counters.of('last')].map(([, name]) => String(name).replace(/\.\d+$/, '.NAME')),
+    );
+    expect([...counted]).to.have.members(EVENTS.flatMap((row) => codeIn(row['Counter'] ?? '')));
+    const metricsIn = (rows: typeof MEASUREMENTS): string[] => rows.flatMap((row) => codeIn(row['Metric'] ?? ''));
+    // The three locks share one counters component, so each also reports the gauges under its own label.
+    const gauges = metricsIn(MEASUREMENTS.filter((row) => row['Method']?.includes('last')));
+    const labelled = ['lock', 'lock_2', 'lock_3'].flatMap((label) =>
+      gauges.map((name) => name.replace('.', `.${label}.`)),
+    );
+    expect([...measured]).to.have.members([...metricsIn(MEASUREMENTS), ...labelled]);
+    for (const row of EVENTS) {
+      const [counter = ''] = codeIn(row['Counter'] ?? '');
+      const [level] = codeIn(row['Log level'] ?? '');
+      if (counter === '' || level === undefined) continue;
+      const lines = logger.of(level).map((call) => call.findLast((part) => typeof part === 'string'));
+      expect(
+        lines.some((line) => LOG_MESSAGES[counter]?.test(String(line))),
+        `${level} for ${counter}`,
+      ).to.equal(true);
+    }
+    const output = JSON.stringify([logger.calls, counters.calls]);
+    for (const token of tokens) expect(output).not.to.contain(String(token).slice(0, 36));
+    expect(output).not.to.contain(PASSWORD);
+    expect(tokens).to.have.lengthOf(3);
+  });
+});

@@ -1,0 +1,121 @@
+import { expect } from 'chai';
+import type { RedisLock } from '../../../lib';
+import type { Master } from '../../support/Master';
+import { startMasters } from '../../support/masters';
+import { until } from '../../support/until';
+import { addressesOf, existsOnNone, LONG, useLocks } from '../../support/locks';
+
+const PASSWORD = 'sesame';
+const NAMES = ['primary-a', 'primary-b', 'primary-c'] as const;
+
+describe('A lock without a logger', () => {
+  const locks = useLocks();
+  let masters: readonly Master[] = [];
+  let warnings: string[] = [];
+  let codes: unknown[] = [];
+  const listen = ({ name, message, code }: NodeJS.ErrnoException): void => {
+    if (name !== 'RedisLockWarning') return;
+    warnings.push(message);
+    codes.push(code);
+  };
+
+  before(async () => {
+    masters = await startMasters(3, { args: ['--requirepass', PASSWORD] });
+  });
+  beforeEach(() => {
+    warnings = [];
+    codes = [];
+    process.on('warning', listen);
+  });
+  afterEach(async () => {
+    process.off('warning', listen);
+    await Promise.all(masters.map((master) => master.start()));
+    await Promise.all(masters.map((master) => master.command('FLUSHALL')));
+  });
+  after(async () => {
+    await Promise.all(masters.map((master) => master.stop()));
+  });
+
+  /** Opens a lock with named connections, and one password for each. */
+  const open = (passwords: readonly string[] = [PASSWORD, PASSWORD, PASSWORD]): Promise<RedisLock> => {
+    const sections = addressesOf(masters).map((address, index) => [
+      NAMES[index],
+      { ...address, password: passwords[index] },
+    ]);
+    return locks.open({ connections: Object.fromEntries(sections) });
+  };
+  const labelOf = (index: number): string => `Redis master ${NAMES[index]} (127.0.0.1:${masters[index]?.port})`;
+  /** Node delivers process warnings asynchronously. */
+  const tick = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+  const isReady = (lock: RedisLock): boolean => lock.getStatus().masters.every(({ state }) => state === 'ready');
+
+  it('emits a process warning when a master dies, while it recovers, and when it can vote again', async () => {
+    const lock = await open();
+    await until(() => isReady(lock), 'all masters are ready');
+    expect(lock.getStatus().masters.map(({ name }) => name)).to.deep.equal(NAMES);
+    await masters[0]?.kill();
+    const lastErrorAt = (): string | null | undefined => lock.getStatus().masters[0]?.lastErrorAt;
+    await until(
+      () => (lock.getStatus().masters[0]?.lastError ?? '').includes('ECONNREFUSED'),
+      'a reconnection has failed',
+    );
+    const firstAt = lastErrorAt();
+    await until(() => lastErrorAt() !== firstAt, 'the failure repeats');
+    await tick();
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.include(`${labelOf(0)} cannot vote: unreachable (`);
+    expect(codes).to.eql(['master-unavailable']);
+
+    await masters[0]?.start();
+    await until(() => lock.getStatus().masters[0]?.state === 'ready', 'the master is ready');
+    await tick();
+    const [recovering, back, ...extra] = warnings.slice(1).filter((line) => !line.includes('unreachable'));
+    expect(recovering).to.include(`${labelOf(0)} cannot vote: recovering (may have lost locks`);
+    expect(back).to.equal(`${labelOf(0)} can vote again`);
+    expect(extra).to.deep.equal([]);
+    expect(codes.at(-1)).to.equal('master-ready');
+  });
+
+  it('emits a process warning for a wrong password', async () => {
+    const lock = await open([PASSWORD, PASSWORD, 'wrong']);
+    await until(() => lock.getStatus().masters[2]?.state === 'unavailable', 'the master is unavailable');
+    await tick();
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.include(`${labelOf(2)} cannot vote: wrong-password (`);
+  });
+
+  it('warns once about late releases of a key, until that key is released in time', async () => {
+    const lock = await open();
+    await until(() => isReady(lock), 'all masters are ready');
+    const releaseLate = async (key: string): Promise<void> => {
+      const lease = await lock.acquireLease('123', key, 1_000);
+      await until(() => existsOnNone(masters, key), 'no master has the lock');
+      await lease.release();
+    };
+    const lateWarnings = (): readonly string[] => warnings.filter((line) => line.includes('too late'));
+    const [line, otherLine] = ['key', 'other'].map(
+      (key) =>
+        `Lock ${key} was released too late: it had already expired. Use a longer TTL, or withLock, which renews the lock`,
+    );
+    await releaseLate('key');
+    await releaseLate('key');
+    await releaseLate('other');
+    await until(() => lateWarnings().includes(otherLine ?? ''), 'the last warning is logged');
+    expect(lateWarnings()).to.deep.equal([line, otherLine]);
+    await lock.acquireLock('123', 'key', LONG);
+    await lock.releaseLock('123', 'key');
+    await releaseLate('key');
+    await until(() => lateWarnings().length === 3, 'the warning is logged again');
+  });
+
+  it('prefixes each warning with its name, unless that is `default`', async () => {
+    const connections = addressesOf(masters).map((address) => ({ ...address, password: PASSWORD }));
+    for (const name of ['orders', 'default']) {
+      const descriptor = `pip-services:lock:redlock:${name}:1.0`;
+      await locks.open({ connections, descriptor, options: { nodeTimeout: 1, connect_timeout: LONG } });
+    }
+    await tick();
+    const warning = 'options.nodeTimeout is not a known setting and is ignored: did you mean `options.node_timeout`?';
+    expect(warnings).to.deep.equal([`orders: ${warning}`, warning]);
+  });
+});

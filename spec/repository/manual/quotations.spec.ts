@@ -1,0 +1,54 @@
+import { expect } from 'chai';
+import { permissionChecks } from '../../../lib/protocol/permissions';
+import { blocksOf, codeIn, pageAt, PAGES, tableOf } from '../../support/pages';
+
+const QUOTATIONS = PAGES.flatMap(blocksOf).filter(({ quotedFrom }) => quotedFrom !== undefined);
+
+/** Whether a text has these whole lines in a row. The excerpt may have lost some of its indentation. */
+function hasExcerpt(text: string, excerpt: string): boolean {
+  const indents = new Set(text.match(/^ */gm));
+  return [...indents].some((indent) => `\n${text}`.includes(`\n${excerpt.replace(/^(?=.)/gm, indent)}\n`));
+}
+
+describe('The quotations in the documentation', () => {
+  for (const { file, line, text, quotedFrom = '' } of QUOTATIONS) {
+    it(`in ${file}:${line} are identical with ${quotedFrom}`, () => {
+      expect(hasExcerpt(pageAt(quotedFrom).text, text)).to.equal(true);
+    });
+  }
+
+  it('cover the files that users copy into production', () => {
+    expect(QUOTATIONS.map(({ quotedFrom }) => quotedFrom)).to.include.members([
+      'examples/fencing/postgres.ts',
+      'examples/prometheus/counters.ts',
+      'examples/redis/users.acl',
+    ]);
+  });
+
+  it('list every alert with its severity', () => {
+    const rows = tableOf(PAGES, 'Alert', 'Fires when', 'Severity', 'Runbook');
+    const rules = pageAt('examples/prometheus/alerts.yml').text.matchAll(/alert: (\w+)[^]*?severity: (\w+)/g);
+
+    expect(rows.map((row) => [...codeIn(row['Alert'] ?? ''), row['Severity']?.toLowerCase()])).to.deep.equal(
+      [...rules].map(([, name, severity]) => [name, severity]),
+    );
+  });
+
+  it('grant the ACL user exactly the permissions that the library uses', () => {
+    const checks = permissionChecks('', { isEnabled: true, hasProof: true }, true);
+    const acl = QUOTATIONS.find(({ quotedFrom }) => quotedFrom === 'examples/redis/users.acl')?.text ?? '';
+    const granted = /^user app .*/m.exec(acl)?.[0].match(/(?<= )\+\S+/g);
+
+    // The library does not probe these: ioredis sends HELLO and SELECT, and the scripts work without HDEL and SETRANGE.
+    const unprobed = ['+hello', '+select', '+hdel', '+setrange'];
+    expect(granted).to.have.members([...checks.map(({ permission }) => permission), ...unprobed]);
+  });
+
+  it('are checked by a helper that detects a changed or partial line', () => {
+    const text = 'a\n  b\n\n    c\nd\n';
+
+    expect(['a\n  b', 'b\n\n  c', 'd'].filter((excerpt) => !hasExcerpt(text, excerpt))).to.deep.equal([]);
+    expect(['a\nb', 'b\n\nc', 'e'].filter((excerpt) => hasExcerpt(text, excerpt))).to.deep.equal([]);
+    expect(hasExcerpt('one two\n', 'one')).to.equal(false);
+  });
+});

@@ -1,0 +1,50 @@
+/**
+ * `npm run check:runtimes`: runs the contract on several runtimes, because the specs run only on the installed version
+ * of Node. It installs the packed tarball and the runtimes from npm into an empty project. The oldest runtime gets the
+ * oldest ioredis that the package allows, and the other runtimes get the newest.
+ *
+ * To choose the runtimes: `npm run check:runtimes -- node@22 node@26`.
+ */
+import { copyFileSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { minVersion } from 'semver';
+import { NEWEST_NODE, runtimeOf } from './runtimeBuilds.mjs';
+import { check, inFolder, run } from './steps.mjs';
+import { install, pack, ROOT } from './tarball.mjs';
+
+const OLDEST = 'node@20.19';
+const RUNTIMES = [OLDEST, NEWEST_NODE, 'bun@1', 'deno@2'];
+
+/** @param runtimes the project in which the runtimes are installed */
+function runContract(project, runtimes, { requested, binary, options }) {
+  const command = [join(runtimes, 'node_modules', ...binary), ...options, 'contract.mjs'];
+  const runner = join(ROOT, 'spec/repository/package', 'runContract.ts');
+  return run(ROOT, process.execPath, '--require', 'tsx/cjs', runner, requested, project, ...command);
+}
+
+async function checkRuntimes(folder) {
+  const requested = process.argv.length > 2 ? process.argv.slice(2) : RUNTIMES;
+  const runtimes = requested.map(runtimeOf);
+  const [project, oldestProject] = ['newest', 'oldest'].map((name) => join(folder, name));
+  const tarball = await check('npm pack builds a tarball', () => pack(folder));
+  await check(`the tarball installs alongside ${requested.join(', ')}`, () =>
+    install(project, '--ignore-scripts', tarball, ...runtimes.map(({ dependency }) => dependency)),
+  );
+  const { dependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  const ioredis = `ioredis@${minVersion(dependencies.ioredis)}`;
+  await check(`the tarball installs alongside ${ioredis}`, () => install(oldestProject, tarball, ioredis));
+  for (const directory of [project, oldestProject]) {
+    copyFileSync(join(ROOT, 'spec/repository/package', 'contract.mjs'), join(directory, 'contract.mjs'));
+  }
+  // Keep the runtimes' caches in the temporary directory, so that they are removed with it.
+  process.env.DENO_DIR = join(folder, 'deno');
+  process.env.BUN_RUNTIME_TRANSPILER_CACHE_PATH = join(folder, 'bun');
+  process.env.DENO_NO_UPDATE_CHECK = '1';
+  for (const runtime of runtimes) {
+    const isOldest = runtime.requested === OLDEST;
+    const title = `the contract holds on ${runtime.requested}${isOldest ? ` with ${ioredis}` : ''}`;
+    console.log(await check(title, () => runContract(isOldest ? oldestProject : project, project, runtime)));
+  }
+}
+
+await inFolder(checkRuntimes);

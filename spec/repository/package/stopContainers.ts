@@ -1,0 +1,179 @@
+/**
+ * Stops the containers of the manual during a job, while a second container asks for the job's lock.
+ *
+ * The argument is the folder in which the framework and the library are installed.
+ */
+import assert from 'node:assert/strict';
+import { blocksOf, pageAt } from '../../support/pages';
+import { RedisServer } from '../../support/RedisServer';
+import { until } from '../../support/until';
+import { ContainerProcess, JOBS } from './ContainerProcess';
+
+const [project = ''] = process.argv.slice(2);
+
+const MANUAL = pageAt('docs/pip-services.md');
+
+const PASSWORD = 'only-in-the-store';
+
+/** The components that the manual leaves to the application. */
+const OTHER_COMPONENTS = `
+- descriptor: pip-services:logger:console:default:1.0
+- descriptor: pip-services:credential-store:memory:default:1.0
+  lock-masters:
+    password: ${PASSWORD}`;
+
+interface Scenario {
+  readonly masters: readonly RedisServer[];
+  /** The lock's entry in the configuration. */
+  readonly entry: string;
+  readonly isLockFirst: boolean;
+  readonly signal: NodeJS.Signals;
+}
+
+interface Outcome {
+  /** Whether the second container got the lock during the shutdown, while the job was still running. */
+  readonly hadTwoHolders: boolean;
+  /** `done`, or the code of the error of the job's `releaseLock`. */
+  readonly release: string;
+  readonly isFreeAfterExit: boolean;
+  /** Whether the container's logger got a warning with the key and the remedy. */
+  readonly isWarned: boolean;
+  readonly exit: number | string | null;
+}
+
+function blockWith(text: string): string {
+  const block = blocksOf(MANUAL).find((candidate) => candidate.text.includes(text));
+  return block?.text ?? assert.fail(`${MANUAL.file} has no block with ${text}`);
+}
+
+function startContainer(
+  { masters, entry, isLockFirst }: Omit<Scenario, 'signal'>,
+  variables: NodeJS.ProcessEnv = {},
+): ContainerProcess {
+  const withPorts = (text: string): string =>
+    text.replace(/\b638([123])\b/g, (_, digit: string) => String(masters[Number(digit) - 1]?.port));
+  return new ContainerProcess(project, {
+    yaml: [OTHER_COMPONENTS, ...(isLockFirst ? [withPorts(entry), JOBS] : [JOBS, withPorts(entry)])].join('\n'),
+    containerClass: withPorts(blockWith('class MyProcess')),
+    startup: blockWith('container.run('),
+    variables,
+  });
+}
+
+async function countCopies(masters: readonly RedisServer[], key: string): Promise<number> {
+  const matches = await Promise.all(masters.map((master) => master.command('KEYS', `*${key}`)));
+  return matches.flat().length;
+}
+
+async function stopDuringJob(scenario: Scenario, key: string): Promise<Outcome> {
+  const [service, rival] = [startContainer(scenario), startContainer(scenario)];
+  try {
+    await Promise.all([service, rival].map((container) => container.printed('Container my-app started')));
+    service.send(`start ${key}`);
+    await service.printed('job: working');
+    await until(async () => (await countCopies(scenario.masters, key)) === 3, 'all three masters have the lock');
+
+    service.kill(scenario.signal);
+    // The container closes one component at a time, so a lock that is listed first has closed by now.
+    await service.printed('jobs: closing');
+    rival.send(`try ${key}`);
+    const hadTwoHolders = (await rival.printed(`try ${key}: `)) === 'true';
+
+    service.send('finish');
+    const release = await service.printed('release: ');
+    const exit = await service.ended();
+    rival.send(`try ${key} again`);
+    const isFreeAfterExit = (await rival.printed(`try ${key} again: `)) === 'true';
+    const isWarned = new RegExp(`WARN.*"${key}".*release_on_close`).test(service.errors);
+    return { hadTwoHolders, release, isFreeAfterExit, isWarned, exit };
+  } finally {
+    for (const container of [service, rival]) container.kill('SIGKILL');
+    await Promise.all([service.ended(), rival.ended()]);
+  }
+}
+
+async function checkEntry(title: string, entry: string, masters: readonly RedisServer[]): Promise<void> {
+  for (const isLockFirst of [true, false]) {
+    for (const signal of ['SIGTERM', 'SIGINT'] as const) {
+      const order = isLockFirst ? 'first' : 'last';
+      console.log(`${title}, with the lock listed ${order}, on ${signal}`);
+      assert.deepEqual(await stopDuringJob({ masters, entry, isLockFirst, signal }, `${order}/${signal}`), {
+        hadTwoHolders: false,
+        release: isLockFirst ? 'NOT_OPENED' : 'done',
+        isFreeAfterExit: !isLockFirst,
+        isWarned: false,
+        exit: 0,
+      });
+    }
+  }
+}
+
+/** The default frees the job's lock. This also shows that the other scenarios would notice a second holder. */
+async function checkDefault(safeEntry: string, masters: readonly RedisServer[]): Promise<void> {
+  console.log('without release_on_close, the lock is freed with a warning');
+  const entry = safeEntry.replace(/^ *release_on_close:.*$/m, '');
+  const outcome = await stopDuringJob({ masters, entry, isLockFirst: true, signal: 'SIGTERM' }, 'default');
+  assert.deepEqual(outcome, { ...outcome, hadTwoHolders: true, isWarned: true });
+}
+
+/** Each master has its own password, with the characters that YAML or a template could change. */
+const awkwardPassword = (index: number): string => `&a"b\\n #c'/${index}`;
+
+async function checkEnvironment(masters: readonly RedisServer[]): Promise<void> {
+  const variables: NodeJS.ProcessEnv = {};
+  for (const [index, { port }] of masters.entries()) {
+    variables[`REDIS_URI_${'ABC'[index]}`] = `redis://127.0.0.1:${port}`;
+    variables[`PASSWORD_${'ABC'[index]}`] = awkwardPassword(index);
+  }
+  for (const QUORUM of ['3', undefined]) {
+    console.log(`masters and passwords from the environment, with QUORUM ${QUORUM ?? 'unset'}`);
+    const container = startContainer(
+      { masters, entry: blockWith('QUORUM'), isLockFirst: true },
+      { ...variables, QUORUM },
+    );
+    try {
+      await container.printed('Container my-app started');
+      container.send('quorum');
+      assert.equal(await container.printed('quorum: '), QUORUM ?? '2');
+      const key = `quorum-${QUORUM}`;
+      container.send(`start ${key}`);
+      await until(async () => (await countCopies(masters, key)) === 3, 'all three masters have the lock');
+    } finally {
+      container.kill('SIGKILL');
+      await container.ended();
+    }
+  }
+}
+
+async function withMasters(
+  argsOf: (index: number) => string[],
+  action: (masters: readonly RedisServer[]) => Promise<void>,
+): Promise<void> {
+  const masters: RedisServer[] = [];
+  try {
+    while (masters.length < 3) masters.push(await RedisServer.start({ args: argsOf(masters.length) }));
+    await action(masters);
+  } finally {
+    await Promise.all(masters.map((master) => master.stop()));
+  }
+}
+
+async function checkContainers(): Promise<void> {
+  await withMasters(
+    () => [],
+    async (masters) => {
+      await checkEntry('listed connections', blockWith('connections:'), masters);
+      await checkDefault(blockWith('connections:'), masters);
+    },
+  );
+  await withMasters((index) => ['--requirepass', awkwardPassword(index)], checkEnvironment);
+  await withMasters(
+    () => ['--requirepass', PASSWORD],
+    (masters) => checkEntry('discovery and a credential store', blockWith('discovery_key:'), masters),
+  );
+}
+
+checkContainers().catch((error: Error) => {
+  console.error(error.message);
+  process.exitCode = 1;
+});

@@ -1,0 +1,203 @@
+import { expect } from 'chai';
+import { parseConfig } from '../../../../lib/config/LockConfig';
+import { OPTION_KEYS } from '../../../../lib/config/LockOptions';
+import type { ConfigSource } from '../../../../lib/contract/ConfigParams';
+import { configErrorOf } from '../../../support/configErrorOf';
+
+describe('The warnings about a configuration', () => {
+  const cases: [title: string, source: ConfigSource, warnings: string[]][] = [
+    [
+      'nothing for a correct configuration',
+      { host: 'a', options: { ttl: 10 }, credential: { password: 'p' }, descriptor: 'x' },
+      [],
+    ],
+    [
+      'nothing for known settings',
+      {
+        connection: {
+          host: 'a',
+          db: 1,
+          protocol: 'redis',
+          tls: { ca: 'c', cert: 'd', key: 'e', servername: 'f' },
+          user: 'u',
+          pass: 'p',
+        },
+        credential: { store_key: 'k', username: 'u', password: 'p' },
+      },
+      [],
+    ],
+    [
+      'unknown options, with a suggestion or the list of all options',
+      { options: { retryTimeout: 5, speed: 'hunter2', 'node-timeout': 1, nested: { ttl: 3 } } },
+      [
+        'options.retryTimeout is not a known setting and is ignored: did you mean `options.retry_timeout`?',
+        `options.speed is not a known setting and is ignored. The options are ${OPTION_KEYS.join(', ')}, logger, counters`,
+        'options.node-timeout is not a known setting and is ignored: did you mean `options.node_timeout`?',
+        `options.nested.ttl is not a known setting and is ignored. The options are ${OPTION_KEYS.join(', ')}, logger, counters`,
+      ],
+    ],
+    [
+      'a timeout among the options, with the place where it belongs',
+      { options: { timeout: 5_000 } },
+      [
+        'options.timeout is ignored. The time to wait for a lock belongs in mutex(), as in lock.mutex(key, { timeout: 5000 }), and the time to connect in options.connect_timeout',
+      ],
+    ],
+    [
+      'unknown sections, with a suggestion',
+      {
+        conections: [{ host: 'a' }, { host: 'b' }],
+        Options: { ttl: 3 },
+        retries: 5,
+        tls: true,
+        secure: true,
+        descriptor: 'x',
+        type: 'y',
+      },
+      [
+        'conections is not a known setting and is ignored: did you mean `connections`?',
+        'Options is not a known setting and is ignored: did you mean `options`?',
+        'retries is not a known setting and is ignored: did you mean `options.retries`?',
+      ],
+    ],
+    [
+      'connection together with connections',
+      {
+        connection: { host: 'a' },
+        connections: { b: { host: 'b' } },
+        credential: { password: 'p' },
+        credentials: { b: { password: 'p' } },
+      },
+      [
+        'connection is ignored because connections is set. Remove connection',
+        'credential is ignored because credentials is set. Remove credential',
+      ],
+    ],
+    [
+      'connection and connections when both are strings',
+      { connection: 'redis://:hunter2@a', connections: 'redis://:hunter2@b' },
+      ['connection is ignored because connections is set. Remove connection'],
+    ],
+    [
+      'unknown keys of connections',
+      { connections: { a: { host: 'a', token: 'hunter2', tls: { check: 'no' } }, b: { host: 'b', proto: 1 } } },
+      [
+        'connections.a.token is not a known setting and is ignored. Check its spelling, or remove it',
+        'connections.a.tls.check is not a known setting and is ignored. Check its spelling, or remove it',
+        'connections.b.proto is not a known setting and is ignored: did you mean `connections.b.port`? The locks are in database 0 of b:6379',
+      ],
+    ],
+    [
+      'unknown keys of credentials',
+      { host: 'a', credential: { password: 'p', access_key: 'hunter2' } },
+      ['credential.access_key is not a known setting and is ignored. Check its spelling, or remove it'],
+    ],
+    [
+      'an address at the top level that repeats that of the connection',
+      { host: 'a', port: 1, connection: { host: 'a', port: 1 } },
+      [
+        'host at the top level is ignored because the connections have their own sections. The locks are in database 0 of a:1',
+        'port at the top level is ignored because the connections have their own sections. The locks are in database 0 of a:1',
+      ],
+    ],
+    [
+      'a database at the top level that repeats that of the connections',
+      { db: 3, connections: ['redis://a/3', 'redis://b/3'] },
+      [
+        'db at the top level is ignored because the connections have their own sections. The locks are in database 3 of a:6379, and in database 3 of b:6379',
+      ],
+    ],
+    [
+      'an address together with a URI',
+      {
+        connections: [
+          { uri: 'redis://a', host: 'b', port: 2 },
+          { url: 'redis://c', ip: 'd' },
+        ],
+      },
+      [
+        'connections.0.host is ignored because the connection has a URI. The locks are in database 0 of a:6379',
+        'connections.0.port is ignored because the connection has a URI. The locks are in database 0 of a:6379',
+        'connections.1.ip is ignored because the connection has a URI. The locks are in database 0 of c:6379',
+      ],
+    ],
+    [
+      'a database that the URI overrides',
+      {
+        connections: [
+          { uri: 'redis://a/1', db: 2 },
+          { uri: 'redis://b/2', db: 2 },
+          { uri: 'redis://c', db: 2 },
+        ],
+      },
+      ['connections.0.db is ignored because the connection has a URI. The locks are in database 1 of a:6379'],
+    ],
+    [
+      'a named credential that matches no connection',
+      { connections: { a: { host: 'a' } }, credentials: { a: { password: 'p' }, b: { password: 'p' } } },
+      ['credentials.b is ignored because no connection has the same name. Rename or remove it'],
+    ],
+    [
+      'an unmatched credential when the connection is at the top level',
+      { host: 'a', credentials: { connection: { password: 'p' }, b: { password: 'p' } } },
+      ['credentials.b is ignored because no connection has the same name. Rename or remove it'],
+    ],
+    ['nothing for a single credential with any name', { host: 'a', credentials: { b: { password: 'p' } } }, []],
+  ];
+  const misspelt: [written: string, meant: string | null][] = [
+    ['protocl', 'protocol'],
+    ['mastername', 'master_name'],
+    ['tls.certs', 'tls.cert'],
+    ['tls.serverName', 'tls.servername'],
+    ['weight', null],
+    ['id', null],
+    ['label', null],
+  ];
+  for (const [written, meant] of misspelt) {
+    it(`suggest ${meant ?? 'nothing'} for ${written}`, () => {
+      const hint = meant === null ? '. Check its spelling, or remove it' : `: did you mean \`connections.a.${meant}\`?`;
+      expect(parseConfig({ connections: { a: { host: 'a', [written]: '1', tls: false } } }).warnings).to.deep.equal([
+        `connections.a.${written} is not a known setting and is ignored${hint}`,
+      ]);
+    });
+  }
+
+  it('suggest the section of a misplaced option first', () => {
+    const { warnings } = parseConfig({ host: 'a', ttl: 5, retryCount: 1 });
+    expect(warnings).to.deep.equal([
+      'ttl is not a known setting and is ignored: did you mean `options.ttl`?',
+      'retryCount is not a known setting and is ignored: did you mean `options.retryCount`?',
+    ]);
+  });
+
+  for (const [title, source, warnings] of cases) {
+    it(`report ${title}`, () => expect(parseConfig(source).warnings).to.deep.equal(warnings));
+  }
+
+  const safetySettings: [source: ConfigSource, key: string, correctKey: string, code: string][] = [
+    [{ host: 'a', options: { Quorum: 2 } }, 'options.Quorum', 'options.quorum', 'BAD_OPTION'],
+    [{ host: 'a', options: { restartGuard: 90_000 } }, 'options.restartGuard', 'options.restart_guard', 'BAD_OPTION'],
+    [{ host: 'a', quorum: 2 }, 'quorum', 'options.quorum', 'BAD_OPTION'],
+    [{ connection: { host: 'a', keyPrefix: 'b' } }, 'connection.keyPrefix', 'options.key_prefix', 'BAD_OPTION'],
+    [{ connections: [{ host: 'a', DB: 1 }] }, 'connections.0.DB', 'connections.0.db', 'BAD_CONNECTION'],
+    [{ host: 'a', Port: 1 }, 'Port', 'port', 'BAD_CONNECTION'],
+    [{ connection: { host: 'a' }, options: { db: 1 } }, 'options.db', 'connection.db', 'BAD_CONNECTION'],
+  ];
+  for (const [source, key, correctKey, code] of safetySettings) {
+    it(`give way to an error for ${key}, because ignoring it could break mutual exclusion`, async () => {
+      const error = await configErrorOf(() => parseConfig(source));
+      expect([error.code, error.details.get('key')]).to.deep.equal([code, key]);
+      expect(error.message.split(' ').slice(-2)).to.deep.equal(['use', correctKey]);
+    });
+  }
+
+  it('do not become errors for an unrelated setting whose name contains prefix', () => {
+    const { warnings } = parseConfig({ host: 'a', metrics_prefix: 'shop', options: { logPrefix: 'shop' } });
+    expect(warnings).to.have.length(2);
+  });
+
+  it('do not become errors if the misspelt setting has its default value', () => {
+    const options = { keyPrefix: '', Quorum: 'majority', restartGuard: 60_000 };
+    expect(parseConfig({ host: 'a', Port: 6379, database: 0, options }).warnings).to.have.length(4);
+  });
+});

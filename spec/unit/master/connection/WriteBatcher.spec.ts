@@ -1,0 +1,141 @@
+import { setImmediate as nextTick } from 'node:timers/promises';
+import { expect } from 'chai';
+import { useFakeTimers } from 'sinon';
+import { SharedBatch } from '../../../../lib/master/connection/SharedBatch';
+import { WriteBatcher } from '../../../../lib/master/connection/WriteBatcher';
+
+describe('WriteBatcher', () => {
+  let written: string[];
+  let socket: { destroyed: boolean; write(text: string): unknown };
+  let sharedBatch: SharedBatch;
+  let batcher: WriteBatcher;
+  let hasSingleMaster: boolean;
+
+  beforeEach(() => {
+    written = [];
+    hasSingleMaster = true;
+    socket = { destroyed: false, write: (text) => written.push(text) };
+    sharedBatch = new SharedBatch();
+    batcher = new WriteBatcher(sharedBatch, () => {});
+  });
+
+  function send(...commands: readonly string[]): void {
+    batcher.start(socket);
+    for (const command of commands) {
+      batcher.write(command);
+      batcher.writePartIfFull(hasSingleMaster);
+    }
+  }
+
+  it('writes the commands of one turn together, and records whether there were several', async () => {
+    const writeBatch = async (...commands: readonly string[]): Promise<boolean> => {
+      send(...commands);
+      await nextTick();
+      return batcher.lastBatchHadSeveral;
+    };
+
+    expect([await writeBatch('a', 'b'), await writeBatch('c'), await writeBatch('d', 'e', 'f')]).to.eql([
+      true,
+      false,
+      true,
+    ]);
+    expect(written).to.eql(['ab', 'c', 'def']);
+  });
+
+  it('writes the first parts of a large batch before the turn ends, so that the server can start on them', async () => {
+    const commands = Array.from({ length: 100 }, (_, index) => `${index} `);
+    send(...commands);
+    expect(written.length).to.be.within(2, 20);
+
+    await nextTick();
+    expect(written.join('')).to.equal(commands.join(''));
+  });
+
+  it('uses larger parts if the lock has several masters', async () => {
+    hasSingleMaster = false;
+    send(...'a'.repeat(14));
+    expect(written).to.eql([]);
+
+    send(...'b'.repeat(14));
+    expect(written).to.have.length(1);
+    await nextTick();
+    expect(written.join('')).to.equal('a'.repeat(14) + 'b'.repeat(14));
+  });
+
+  it('writes a batch that was left open under fake timers, and then keeps working', async () => {
+    const clock = useFakeTimers();
+    send('a');
+    clock.restore();
+    send('b');
+    await nextTick();
+
+    expect(written).to.eql(['a', 'b']);
+  });
+
+  describe('beside another connection of the same lock', () => {
+    let other: WriteBatcher;
+    const otherSocket = { destroyed: false, write: () => {} };
+    beforeEach(() => {
+      hasSingleMaster = false;
+      other = new WriteBatcher(sharedBatch, () => {});
+    });
+
+    /** What is written before the next callback of the same turn. */
+    async function writtenInTick(act: () => void): Promise<readonly string[]> {
+      const [, seen] = await Promise.all([nextTick().then(act), nextTick().then(() => [...written])]);
+      await nextTick();
+      return seen;
+    }
+
+    function holdInOther(count: number): void {
+      other.start(otherSocket);
+      for (let sent = 0; sent < count; sent += 1) {
+        other.write('x');
+        other.writePartIfFull(false);
+      }
+    }
+
+    const earlyWrites = {
+      'a script without a batch': () => other.writePartIfFull(false),
+      'a full part': () => holdInOther(16),
+      'its batch ahead of another command': () => {
+        holdInOther(1);
+        other.flush();
+      },
+    };
+    for (const [what, writeEarly] of Object.entries(earlyWrites)) {
+      it(`writes in the same tick if the other has written ${what}, and then waits for the turn again`, async () => {
+        expect(await writtenInTick(() => [writeEarly(), send('a')])).to.eql(['a']);
+        expect(await writtenInTick(() => [send('b'), writeEarly()])).to.eql(['a', 'b']);
+        expect(await writtenInTick(() => [send('c'), holdInOther(1)])).to.eql(['a', 'b']);
+        expect(written).to.eql(['a', 'b', 'c']);
+      });
+    }
+
+    it('writes together with the other, even if its own batch began later', async () => {
+      setImmediate(() => send('a'));
+      holdInOther(1);
+      await nextTick();
+
+      expect(written).to.eql(['a']);
+    });
+  });
+
+  it('keeps waiting for the turn after a full part for the only master', async () => {
+    setImmediate(() => send(...'a'.repeat(13)));
+    setImmediate(() => send('b'));
+    await nextTick();
+    await nextTick();
+
+    expect(written.at(-1)).to.equal('ab');
+  });
+
+  it('remembers a batch of several commands that was reopened and ended in the same turn', async () => {
+    send('a');
+    batcher.flush();
+    send('b', 'c');
+    await nextTick();
+
+    expect([written, batcher.lastBatchHadSeveral]).to.eql([['a', 'bc'], true]);
+  });
+});

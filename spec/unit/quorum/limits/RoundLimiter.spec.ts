@@ -1,0 +1,105 @@
+import { expect } from 'chai';
+import { RoundTrips } from '../../../../lib/master/connection/RoundTrips';
+import { RoundLimiter } from '../../../../lib/quorum/limits/RoundLimiter';
+
+/** Records the order in which promises settle. */
+function orderOf(): { readonly seen: string[]; note: (what: string) => () => void } {
+  const seen: string[] = [];
+  return { seen, note: (what) => () => void seen.push(what) };
+}
+
+describe('RoundLimiter', () => {
+  it('admits a limited number of rounds, and the next one when one ends', async () => {
+    const roundLimiter = new RoundLimiter(2);
+    expect([roundLimiter.tryEnter(), roundLimiter.tryEnter(), roundLimiter.tryEnter()]).to.deep.equal([
+      true,
+      true,
+      false,
+    ]);
+    const third = roundLimiter.acquireQueue.wait();
+    roundLimiter.leave();
+
+    expect(await third).to.equal(true);
+    expect(roundLimiter.tryEnter()).to.equal(false);
+  });
+
+  it('admits more rounds in proportion to a round-trip time above 50 ms', async () => {
+    const admitted = (roundTripMs: number): number => {
+      const roundLimiter = new RoundLimiter(10, () => roundTripMs);
+      let count = 0;
+      while (roundLimiter.tryEnter()) count += 1;
+      return count;
+    };
+    expect([0.2, 50, 100, 200].map(admitted)).to.deep.equal([10, 10, 20, 40]);
+  });
+
+  it('does not mistake a busy master for a distant one', () => {
+    const roundTrips = new RoundTrips();
+    for (const ms of [1, ...new Array<number>(200).fill(2000)]) roundTrips.record(ms);
+    expect(new RoundLimiter(10, () => roundTrips.minMs).capacity).to.equal(10);
+  });
+
+  it('admits releases before acquires, and both in order', async () => {
+    const { seen, note } = orderOf();
+    const roundLimiter = new RoundLimiter(1);
+    roundLimiter.tryEnter();
+    const waits = [
+      roundLimiter.acquireQueue.wait().then(note('first acquire')),
+      roundLimiter.acquireQueue.wait().then(note('second acquire')),
+      roundLimiter.priorityQueue.wait().then(note('release')),
+    ];
+    for (const index of [2, 0, 1]) {
+      roundLimiter.leave();
+      await waits[index];
+    }
+
+    expect(seen).to.deep.equal(['release', 'first acquire', 'second acquire']);
+  });
+
+  it('passes on unused capacity in the next tick, and frees it at once if nobody is waiting', async () => {
+    const roundLimiter = new RoundLimiter(1);
+    roundLimiter.tryEnter();
+    let isAdmitted = false;
+    const next = roundLimiter.priorityQueue.wait().then(() => (isAdmitted = true));
+    roundLimiter.leaveUnused();
+    for (let promises = 0; promises < 100; promises += 1) await Promise.resolve();
+    expect(isAdmitted).to.equal(false);
+    await next;
+    roundLimiter.leaveUnused();
+
+    expect(roundLimiter.tryEnter()).to.equal(true);
+  });
+
+  it('ends a wait by its timeout or its signal, and admits the next one', async () => {
+    const roundLimiter = new RoundLimiter(1);
+    roundLimiter.tryEnter();
+    const cancel = new AbortController();
+    const [late, cancelled] = [
+      roundLimiter.acquireQueue.wait(0, null),
+      roundLimiter.acquireQueue.wait(Infinity, cancel.signal),
+    ];
+    const next = roundLimiter.acquireQueue.wait();
+    cancel.abort();
+    expect([await late, await cancelled]).to.deep.equal([false, false]);
+    roundLimiter.leave();
+
+    expect(await next).to.equal(true);
+  });
+
+  it('turns away waiting acquires when it closes, and waits for all rounds and releases', async () => {
+    const { seen, note } = orderOf();
+    const roundLimiter = new RoundLimiter(1);
+    roundLimiter.tryEnter();
+    const acquire = roundLimiter.acquireQueue.wait();
+    const release = roundLimiter.priorityQueue.wait().then(note('release'));
+    const closed = roundLimiter.close().then(note('closed'));
+    expect(await acquire).to.equal(false);
+    expect(await roundLimiter.acquireQueue.wait()).to.equal(false);
+    roundLimiter.leave();
+    await release;
+    roundLimiter.leave();
+    await closed;
+
+    expect(seen).to.deep.equal(['release', 'closed']);
+  });
+});
