@@ -3,7 +3,7 @@
  * Before that, it runs the generated mutants of the Lua scripts against the scripts' tables.
  *
  * With `-- TEXT...`, it plants only the bugs whose description, file or spec contains one of the texts. The text
- * `generated` selects all generated mutants.
+ * `generated` selects all generated mutants. With `-- --dry-run`, it only checks that each listed bug can be planted.
  */
 import { readLuaFiles } from '../../../scripts/luaBuilder';
 import { checkLuaMutants } from './lua/checkLuaMutants';
@@ -47,7 +47,7 @@ async function main(filters: readonly string[]): Promise<void> {
   const unknown = filters.find((filter) => ![...MUTANTS, ...generated].some((mutant) => matches(mutant, filter)));
   if (unknown !== undefined) {
     console.error(`No bug has "${unknown}" in its description, file or spec.`);
-    console.error('Usage: npm run check:mutants [-- TEXT...]');
+    console.error('Usage: npm run check:mutants [-- TEXT... | -- --dry-run]');
     process.exitCode = 2;
     return;
   }
@@ -64,4 +64,12 @@ async function main(filters: readonly string[]): Promise<void> {
   if (caughtCount < mutants.length) process.exitCode = 1;
 }
 
-void main(process.argv.slice(2));
+function checkLists(): void {
+  const mismatches = MUTANTS.flatMap((mutant) => findMismatch(mutant) ?? []);
+  if (mismatches.length === 0) return console.log(`All ${MUTANTS.length} listed bugs can be planted.`);
+  console.error(`Update spec/verification/mutants/lists:\n${mismatches.join('\n')}`);
+  process.exitCode = 1;
+}
+
+if (process.argv.includes('--dry-run')) checkLists();
+else void main(process.argv.slice(2));

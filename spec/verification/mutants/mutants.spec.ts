@@ -5,12 +5,6 @@ import { judge } from './verdict';
 import type { Report, TestResult } from './Workspace';
 
 describe('The bugs of `npm run check:mutants`', () => {
-  it('each name a text that occurs once, and a test that exists', () => {
-    const mismatches = MUTANTS.flatMap((mutant) => findMismatch(mutant) ?? []);
-
-    expect(mismatches, `Update spec/verification/mutants/lists:\n${mismatches.join('\n')}\n`).to.eql([]);
-  });
-
   for (const [title, change] of [
     ['text is gone', { text: 'no such text' }],
     ['text is ambiguous', { text: 'const' }],
