@@ -5,6 +5,7 @@ import Redlock from '../../../lib/redlock';
 import type { Master } from '../../support/Master';
 import { startMasters } from '../../support/masters';
 import { GENEROUS_TIMEOUTS } from '../../support/timeouts';
+import { promptly, rejectionOf } from '../../support/waiting';
 
 const LONG = 60_000;
 
@@ -34,6 +35,13 @@ describe('The options of a Redlock', () => {
       expect(create(options).settings).to.include({ retryCount: 2, retryDelay: 30, retryJitter: 4, driftFactor: 0.05 });
       expect(create(options, { retryCount: 7 }).settings).to.include({ retryCount: 7, retryDelay: 30 });
     }
+  });
+
+  it('do not make the extension of a lost lock retry, because only an outage can end', async () => {
+    const lock = await create(GENEROUS_TIMEOUTS, { retryCount: 1, retryDelay: LONG }).acquire(['key'], LONG);
+    await client.del('key');
+
+    expect(await promptly(rejectionOf(lock.extend(LONG)), 'it has failed')).to.include({ name: 'ExecutionError' });
   });
 
   for (const method of ['acquire', 'using'] as const) {

@@ -18,6 +18,8 @@ class VotingMaster extends RecordKeeper {
 
 describe('The periodic check of a voting master', () => {
   const detectStall = stub<[], boolean>();
+  const observer = { warnOnce: () => {}, warnAboutSettings: () => {} };
+  const owner = { isOnlyLooking: false, observer, onRestoringStopped: () => {}, detectStall };
   let clock: SinonFakeTimers;
   let master: VotingMaster;
   let admission: Admission;
@@ -40,12 +42,7 @@ describe('The periodic check of a voting master', () => {
     detectStall.returns(false);
     master = new VotingMaster('A');
     const masters = [master, new RecordKeeper('B')];
-    admission = new Admission(MEMBERSHIP, masters, 0.01, false, 0, {
-      isOnlyLooking: false,
-      observer: { warnOnce: () => {}, warnAboutSettings: () => {} },
-      onRestoringStopped: () => {},
-      detectStall,
-    });
+    admission = new Admission(MEMBERSHIP, masters, 0.01, false, 0, owner);
     admitFor(PREFIX);
     const context = master.connect();
     master.admissionProof = await admission.admit(context.master, context.server, context.runScript, context.signal);
@@ -72,5 +69,12 @@ describe('The periodic check of a voting master', () => {
     await check();
 
     expect(master.refreshAdmission.called).to.equal(true);
+  });
+
+  it('has no timer for a single master', () => {
+    admission.close();
+    admission = new Admission(ownMembership('A'), [master], 0.01, false, 0, owner);
+
+    expect(clock.countTimers()).to.equal(0);
   });
 });

@@ -1,5 +1,7 @@
 import { expect } from 'chai';
+import { stub } from 'sinon';
 import { oncePer, type RedisLock } from '../../../lib';
+import { RunOnce } from '../../../lib/recipes/RunOnce';
 import { RUN_MARKER_SUFFIX } from '../../../lib/storage/constants';
 import { GUARD_MS, hasKey, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';
 
@@ -47,6 +49,18 @@ describe('The run marker of a job', () => {
 
   it('stays after a failure without retry', async () => {
     expect([await run(first, false, fail), await run(second, false)]).to.eql(['failed', null]);
+  });
+
+  it('stays if the wall clock has jumped ahead before the start is recorded, as during `redlock run`', async () => {
+    const { job, marker } = new RunOnce(first.mutex('job'), PERIOD_MS, false);
+    await masters.run(job.withLock((lease) => marker.claim(lease)));
+    const aheadMs = Date.now() + PERIOD_MS;
+    const now = stub(Date, 'now').returns(aheadMs);
+    marker.recordStart();
+    now.restore();
+    await masters.run(marker.release());
+
+    expect(await run(second, false)).to.equal(null);
   });
 
   it('is gone after a failure with retry', async () => {
