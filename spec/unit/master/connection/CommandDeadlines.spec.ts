@@ -34,7 +34,7 @@ describe('CommandDeadlines', () => {
   it("allow a client's longer connect timeout for each step of opening the socket, but not for the next command", async () => {
     deadlines.onConnecting(10 * TIMEOUT_MS);
     time.tick(9 * TIMEOUT_MS);
-    deadlines.restartSince(-Infinity);
+    deadlines.restartLatest(Infinity);
     time.tick(2 * TIMEOUT_MS);
     expect(await expirations()).to.equal(0);
 
@@ -47,7 +47,7 @@ describe('CommandDeadlines', () => {
   it('do not expire if a step of connecting has succeeded during a stall', async () => {
     deadlines.onConnecting(0);
     time.tick(TIMEOUT_MS);
-    deadlines.restartSince(-Infinity);
+    deadlines.restartLatest(Infinity);
     expect(await expirations()).to.equal(0);
 
     time.tick(TIMEOUT_MS);
@@ -63,9 +63,8 @@ describe('CommandDeadlines', () => {
   });
 
   it('do not expire while overdue replies keep arriving for a batch of commands', async () => {
-    const sinceMs = performance.now();
     for (let sent = 0; sent < 3; sent++) deadlines.onSent();
-    deadlines.restartSince(sinceMs);
+    deadlines.restartLatest(3);
     time.tick(TIMEOUT_MS);
     deadlines.onReply();
     expect(await expirations()).to.equal(0);
@@ -90,11 +89,10 @@ describe('CommandDeadlines', () => {
   it('start when a batched command is written to the socket', async () => {
     deadlines.onSent();
     time.tick(TIMEOUT_MS / 2);
-    const sinceMs = performance.now();
     deadlines.onSent();
     deadlines.onSent();
     time.tick(TIMEOUT_MS / 4);
-    deadlines.restartSince(sinceMs);
+    deadlines.restartLatest(2);
     time.tick(TIMEOUT_MS / 4);
     deadlines.onReply();
     expect(await expirations()).to.equal(0);
@@ -108,7 +106,7 @@ describe('CommandDeadlines', () => {
   it('ignore a command that is written after its connection has closed', () => {
     deadlines.onSent();
     deadlines.clear();
-    deadlines.restartSince(0);
+    deadlines.restartLatest(1);
     expect(deadlines.inFlight).to.equal(0);
   });
 
@@ -352,7 +350,7 @@ describe('CommandDeadlines', () => {
       deadlines.onReply();
       deadlines.onSent();
       time.tick(restMs);
-      deadlines.restartSince(0);
+      deadlines.restartLatest(1);
       expect(await expirations()).to.equal(0);
       time.tick(TIMEOUT_MS);
 

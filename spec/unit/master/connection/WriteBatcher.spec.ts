@@ -44,11 +44,14 @@ describe('WriteBatcher', () => {
 
   it('writes the first parts of a large batch before the turn ends, so that the server can start on them', async () => {
     const commands = Array.from({ length: 100 }, (_, index) => `${index} `);
+    const counts: number[] = [];
+    batcher = new WriteBatcher(sharedBatch, (count) => counts.push(count));
     send(...commands);
     expect(written.length).to.be.within(2, 20);
 
     await nextTick();
     expect(written.join('')).to.equal(commands.join(''));
+    expect(counts).to.eql(written.map((part) => part.trim().split(' ').length));
   });
 
   it('uses larger parts if the lock has several masters', async () => {
