@@ -166,10 +166,17 @@ function literalOf(name: string): string {
   throw new Error(`The constant ${name} is neither a number nor a string that needs no escaping`);
 }
 
+const isNode = (value: unknown): value is Node => typeof value === 'object' && value !== null && 'type' in value;
+
 export function childrenOf(node: Node): Node[] {
-  const isNode = (value: unknown): value is Node => typeof value === 'object' && value !== null && 'type' in value;
-  const fields = Object.entries(node).filter(([field]) => field !== 'globals' && field !== 'comments');
-  return fields.flatMap(([, value]: [string, unknown]) => value).filter(isNode);
+  const children: Node[] = [];
+  for (const field in node) {
+    if (field === 'globals' || field === 'comments') continue;
+    const value: unknown = node[field as keyof Node];
+    if (Array.isArray(value)) children.push(...value.filter(isNode));
+    else if (isNode(value)) children.push(value);
+  }
+  return children;
 }
 
 /** The types of luaparse lack the range that the `ranges` option adds to each node. */
