@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { BadRequestException } from 'pip-services4-commons-node';
-import { LONG, thrownBy, useLocks, useMasters, valuesOn } from '../../support/locks';
+import { existsOnAll, LONG, thrownBy, useLocks, useMasters, valuesOn } from '../../support/locks';
+import { until } from '../../support/until';
 
 describe('A lease that is released with keepFor', () => {
   const locks = useLocks();
@@ -71,5 +72,19 @@ describe('A lease that is released with keepFor', () => {
     const lease = await lock.acquireLease('123', 'key', LONG);
     await Promise.all(masters.map((master) => master.command('DEL', 'key')));
     expect((await lease.release({ keepFor: LONG })).kind).to.equal('lost');
+  });
+
+  it('is repaired on a master that lacks it, even if scripts cannot be loaded in advance @real-masters', async () => {
+    await masters[2]?.command('SCRIPT', 'FLUSH');
+    await masters[2]?.command('ACL', 'SETUSER', 'default', '-script');
+    const lock = await open();
+    await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
+    await masters[2]?.command('ACL', 'SETUSER', 'default', '+script');
+    const lease = await lock.acquireLease('123', 'key', LONG);
+    await until(() => existsOnAll(masters, 'key'), 'all masters have the lock');
+    await masters[2]?.command('DEL', 'key');
+    await lease.release({ keepFor: 100 * LONG });
+
+    await until(() => existsOnAll(masters, 'key'), 'the lock is repaired');
   });
 });
