@@ -20,9 +20,13 @@ function countWrites(text: string): () => number {
   return () => write.args.filter(([data]) => typeof data === 'string' && data.includes(text)).length;
 }
 
-/** Concurrent calls make the connections expect many callers. */
+/** Concurrent calls make the connections expect many callers. The clock stands still, so that no turn seems long. */
 async function makeBusy(lock: RedisLock, name = 'other'): Promise<void> {
+  const nowMs = performance.now();
+  const now = sinon.stub(performance, 'now').value(() => nowMs);
   await Promise.all(Array.from({ length: 10 }, (_, index) => lock.tryAcquireLock(null, `${name} ${index}`, LONG)));
+  await endOfTurn();
+  now.restore();
 }
 
 for (const size of [1, 3]) {

@@ -1,6 +1,6 @@
 import { setImmediate as nextTick } from 'node:timers/promises';
 import { expect } from 'chai';
-import { useFakeTimers } from 'sinon';
+import { restore, stub, useFakeTimers } from 'sinon';
 import { SharedBatch } from '../../../../lib/master/connection/SharedBatch';
 import { WriteBatcher } from '../../../../lib/master/connection/WriteBatcher';
 
@@ -10,8 +10,11 @@ describe('WriteBatcher', () => {
   let sharedBatch: SharedBatch;
   let batcher: WriteBatcher;
   let hasSingleMaster: boolean;
+  let nowMs = 0;
 
+  afterEach(() => restore());
   beforeEach(() => {
+    stub(performance, 'now').callsFake(() => nowMs);
     written = [];
     hasSingleMaster = true;
     socket = { destroyed: false, write: (text) => written.push(text) };
@@ -124,13 +127,13 @@ describe('WriteBatcher', () => {
     });
   });
 
-  it('keeps waiting for the turn after a full part for the only master', async () => {
+  it('writes the rest of a tick after a full part, whose replies may make the process exit', async () => {
     setImmediate(() => send(...'a'.repeat(13)));
     setImmediate(() => send('b'));
     await nextTick();
     await nextTick();
 
-    expect(written.at(-1)).to.equal('ab');
+    expect(written.slice(1)).to.eql(['a', 'b']);
   });
 
   it('remembers a batch of several commands that was reopened and ended in the same turn', async () => {
@@ -140,5 +143,17 @@ describe('WriteBatcher', () => {
     await nextTick();
 
     expect([written, batcher.lastBatchHadSeveral]).to.eql([['a', 'bc'], true]);
+  });
+
+  it('does not wait for the turn while turns are long, as in a process that computes in chunks', async () => {
+    const writtenBeforeChunk: number[] = [];
+    for (const chunkMs of [100, 1_000, 1_000, 0, 0]) {
+      written = [];
+      setImmediate(() => [writtenBeforeChunk.push(written.length), (nowMs += chunkMs)]);
+      send('a');
+      await nextTick();
+    }
+
+    expect(writtenBeforeChunk).to.eql([0, 0, 1, 1, 0]);
   });
 });
