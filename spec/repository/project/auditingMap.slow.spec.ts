@@ -25,6 +25,11 @@ function functionsOfModule(source: string): readonly string[] {
   const file = ts.createSourceFile('module.ts', source, ts.ScriptTarget.Latest);
   return file.statements.flatMap((statement) => {
     if (ts.isFunctionDeclaration(statement)) return statement.name?.text ?? [];
+    if (ts.isVariableStatement(statement)) {
+      return statement.declarationList.declarations.flatMap(({ name, initializer }) =>
+        initializer && ts.isArrowFunction(initializer) ? name.getText(file) : [],
+      );
+    }
     if (!ts.isClassDeclaration(statement)) return [];
     return statement.members.flatMap(({ name }) => (name ? `${statement.name?.text}.${name.getText(file)}` : []));
   });
