@@ -4,7 +4,7 @@
  * those whenever someone installs the library from a git URL.
  */
 import { execSync } from 'node:child_process';
-import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 
 const ROOT = join(__dirname, '..');
@@ -27,17 +27,20 @@ function install(): void {
 
 /**
  * Links the packages into the project's `node_modules`, where Node, TypeScript and esbuild find them from every folder.
- * `npm ci` and `npm install` remove these links, so they are created on every run.
+ * `npm ci` and `npm install` remove these links, so they are checked on every run.
  */
 function link(): void {
   const { devDependencies } = JSON.parse(read(join(EXTRAS, 'package.json'))) as { devDependencies: object };
   for (const name of Object.keys(devDependencies)) {
     const path = join(ROOT, 'node_modules', name);
+    const target = join(EXTRAS, 'node_modules', name);
+    // Another command may be loading the package, and would miss it while its link is replaced.
+    if (existsSync(path) && realpathSync(path) === realpathSync(target)) continue;
     mkdirSync(dirname(path), { recursive: true });
     rmSync(path, { recursive: true, force: true });
     // The link is relative, or a copy of the checkout would load the packages of the original. On Windows, Node makes it
     // absolute, as a junction requires.
-    symlinkSync(relative(dirname(path), join(EXTRAS, 'node_modules', name)), path, 'junction');
+    symlinkSync(relative(dirname(path), target), path, 'junction');
   }
 }
 
