@@ -91,8 +91,8 @@ export async function sendCommand(
   const connection = new MasterConnection(endpoint);
   let timer: NodeJS.Timeout | undefined;
   const deadline = new Promise<never>((_resolve, reject) => {
-    const late = new Error(`no answer to ${args[0]} within ${withinMs} ms`);
-    timer = setTimeout(() => reject(Object.assign(late, { code: 'ETIMEDOUT' })), withinMs);
+    const late = (): Error => new Error(`no answer to ${args[0]} within ${withinMs} ms`);
+    timer = setTimeout(() => reject(Object.assign(late(), { code: 'ETIMEDOUT' })), withinMs);
   });
   try {
     return await Promise.race([connection.call(...args), deadline]);

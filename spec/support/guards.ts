@@ -29,6 +29,9 @@ const warnings: Error[] = [];
 const outside: string[] = [];
 const rejections = new WeakSet<Promise<unknown>>();
 
+// Node parses these certificates whenever it starts, which can take 100 ms for each of the specs' many processes.
+delete process.env['NODE_EXTRA_CA_CERTS'];
+
 // Do not print the library's warnings. The specs provoke them on purpose, and they would bury the results.
 for (const print of process.listeners('warning')) {
   process.off('warning', print);

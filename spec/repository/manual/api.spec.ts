@@ -13,7 +13,7 @@ describe('The index of the API', function () {
 
   before('read the exported types', () => {
     const entry = join(ROOT, 'lib', 'index.ts');
-    const program = ts.createProgram([entry], { target: ts.ScriptTarget.ESNext, module: ts.ModuleKind.NodeNext });
+    const program = ts.createProgram([entry], { lib: ['lib.es5.d.ts'], module: ts.ModuleKind.NodeNext });
     checker = program.getTypeChecker();
     const source = program.getSourceFile(entry) ?? expect.fail('the entry point is missing');
     exported = checker.getExportsOfModule(checker.getSymbolAtLocation(source) ?? expect.fail('nothing is exported'));
