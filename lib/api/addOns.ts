@@ -6,6 +6,8 @@
  * opens the lock if nobody has. During an *outage*, too few masters can vote. A call then retries until its `timeout`,
  * or until `outage_timeout` if that is sooner, and throws an error for which `isOutageError` is true. A single attempt
  * throws it at once. A lock that somebody else holds gives LOCK_TIMEOUT instead, or null from `tryAcquire`.
+ * `withLock` renews its lease, and throws LOCK_LOST after its callback if an outage has outlasted the lease. A release
+ * does not throw in an outage. What it or a failed attempt leaves on a master is deleted when that master is back.
  */
 import { AcquireLoop } from '../acquire/AcquireLoop';
 import type { AcquireRequest, WaitPolicy } from '../acquire/AcquireRequest';

@@ -13,7 +13,10 @@ import type { ScriptRequest, ServerConnection } from './ServerConnection';
  */
 const RECONNECT_TIMEOUT_FACTOR = 1.5;
 
-/** The longest that a call takes, in timeouts: one to find that its connection is dead, and one to use the next. */
+/**
+ * The longest that a call takes, in timeouts: one to find that its connection is dead, and one to use the next. This
+ * may exceed the round limit. A grant is then too late to count, but it makes the caller repeat its round.
+ */
 export const MAX_CALL_FACTOR = 2;
 
 export class Resender {
@@ -59,19 +62,14 @@ export class Resender {
     if (handling === 'keep' || this.master.state.kind === 'closed') return false;
     // The first try was rejected, has run already, or almost certainly never will. If it does arrive late and CLIENT
     // KILL is denied, it leaves an orphaned lock, as it would without a second try.
-    if (handling === 'resend') return performance.now() < startedMs + this.#maxCallMs;
+    if (handling === 'resend') return performance.now() < startedMs + MAX_CALL_FACTOR * this.timeoutMs;
     return !this.handshake.isClientKillDenied && performance.now() < startedMs + this.timeoutMs;
-  }
-
-  /** This may exceed the round limit. A grant is then too late to count, but it makes the caller repeat its round. */
-  get #maxCallMs(): number {
-    return MAX_CALL_FACTOR * this.timeoutMs;
   }
 
   /** How much longer a call may wait. It gets more than its timeout only if a healthy master has just lost its vote. */
   #remainingMs(startedMs: number): number {
     const reconnectDeadlineMs = this.#voteLostAtMs + RECONNECT_TIMEOUT_FACTOR * this.timeoutMs;
-    const extendedMs = Math.min(reconnectDeadlineMs, startedMs + this.#maxCallMs);
+    const extendedMs = Math.min(reconnectDeadlineMs, startedMs + MAX_CALL_FACTOR * this.timeoutMs);
     return Math.max(0, Math.max(startedMs + this.timeoutMs, extendedMs) - performance.now());
   }
 
