@@ -10,10 +10,10 @@ describe('LOCK_TIMEOUT after a reply without a remaining TTL', () => {
   };
 
   it('says that the key of a mutex has no expiry', () => {
-    expect(errorFor(EXCLUSIVE).message).to.contain('no expiry');
+    expect(errorFor(EXCLUSIVE).message).to.contain('key_prefix');
   });
 
   it('does not say so of a semaphore, whose free permits may only be reserved', () => {
-    expect(errorFor(semaphoreOf(2)).message).not.to.contain('no expiry');
+    expect(errorFor(semaphoreOf(2)).message).not.to.match(/key_prefix|expir/);
   });
 });

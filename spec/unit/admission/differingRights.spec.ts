@@ -7,7 +7,9 @@ import type { Right } from '../../simulation/server/Rights';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import { isReady, statesOf } from '../../support/admission';
 import { GUARD_MS, hasKey, restartEmpty, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';
+import { useWording } from '../../support/wording';
 
+const expectWording = useWording(__filename);
 const recordOn = ({ keyspace }: SimulatedServer): Map<string, string> =>
   (keyspace.get(GUARD_KEY)?.value ?? new Map()) as Map<string, string>;
 
@@ -123,7 +125,7 @@ describe('A process with fewer rights', () => {
       setRight('scan', false);
       await restartAndAwait(masters.at(0), await openShop(), GUARD_MS + 300);
 
-      expect(warnings.join()).to.include('without a complete copy');
+      expectWording(warnings.at(-1));
     });
   });
 
@@ -136,7 +138,7 @@ describe('A process with fewer rights', () => {
       const shop = await openShop();
       for (const server of [a, b]) await restartAndAwait(server, shop, GUARD_MS + SETTLING_MS);
       expect([a, b].map(isClaimed)).to.eql([false, false]);
-      expect(warnings.filter((text) => text.includes('lacks the run markers of other prefixes'))).to.have.length(2);
+      expectWording(warnings.filter((text) => text.includes('options.key_prefix') && !text.includes('ACL')));
 
       const admin = await masters.open();
       await masters.advanceUntil(() => isReady(admin));
@@ -175,8 +177,7 @@ describe('A process with fewer rights', () => {
       await masters.advance(GUARD_MS);
 
       expect(statesOf(shop)).to.eql(['recovering', 'ready', 'ready']);
-      expect(warnings.filter((text) => /may not restore.*options\.key_prefix/.test(text))).to.have.length(1);
-      expect(warnings.join()).not.to.include('lacks the run markers');
+      expectWording(warnings.filter((text) => text.includes('options.key_prefix'))).to.match(/^.*ACL.*$/);
       expect(accept.callCount).to.equal(1);
       expect(receive.callCount).to.be.below(100);
     });

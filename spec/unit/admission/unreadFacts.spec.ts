@@ -7,6 +7,9 @@ import { ServerIdentities } from '../../../lib/quorum/ServerIdentities';
 import { RecordKeeper } from './RecordKeeper';
 import { buildGuardState } from '../../support/guardStates';
 import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
+import { useWording } from '../../support/wording';
+
+const expectWording = useWording(__filename);
 
 describe('An incarnation that a process without INFO has started', () => {
   // The server started between 100 s and 101 s on its clock, which now shows 500.5 s.
@@ -43,17 +46,18 @@ describe('An incarnation that a process without INFO has started', () => {
 describe('A message about a server', () => {
   const master = { address: 'a:1', label: 'A', endpoint: { target: { kind: 'sentinel' } } as MasterEndpoint };
 
-  for (const [source, info, isKnown, reason] of [
-    ['INFO is denied', null, false, 'without INFO'],
-    ['INFO omits the settings', 'run_id:a', false, 'does not report'],
-    ['INFO has the settings', 'role:master\r\naof_enabled:0', true, 'appendonly is off'],
+  for (const [source, info, isKnown] of [
+    ['INFO is denied', null, false],
+    ['INFO omits the settings', 'run_id:a', false],
+    ['INFO has the settings', 'role:master\r\naof_enabled:0', true],
   ] as const) {
     it(`states ${isKnown ? 'its' : 'no'} settings if ${source}`, () => {
       const warnings: string[] = [];
       warnAboutServer(master, parseServerInfo(info, 1, null), [master], 1, true, (text) => warnings.push(text));
 
-      expect(warnings.find((text) => text.includes('options.durable'))).to.include(reason);
-      expect(warnings.find((text) => text.includes('Sentinels'))?.includes('cannot be read')).to.equal(!isKnown);
+      expectWording(warnings.filter((text) => /options\.durable|Sentinels/.test(text))).to.match(
+        /durable[^]*Sentinels/,
+      );
     });
   }
 
@@ -63,6 +67,6 @@ describe('A message about a server', () => {
       identities.register(master, parseServerInfo(null, 1, null), new AbortController().signal);
     register();
 
-    expect(register).to.throw('or has a copy of its data');
+    expect(register).to.throw(/\bcopy\b/);
   });
 });

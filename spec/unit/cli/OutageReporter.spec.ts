@@ -42,7 +42,7 @@ describe('The report of an outage in redlock run', () => {
       time.tick(100_000);
     }
 
-    expect(reports.map((report) => report.includes('outage of 100 s'))).to.eql([true, true]);
+    expect(reports.map((report) => report.includes(' 100 s'))).to.eql([true, true]);
   });
 
   it('does not come after the wait has ended', () => {

@@ -14,7 +14,7 @@ describe('redlock run on Windows', () => {
     stub(process, 'platform').value('win32');
     const error = await run(lock, request as RunRequest, () => {}).catch((reason: unknown) => reason);
 
-    expect(error).to.be.instanceOf(UsageError).with.property('message').that.includes('Linux or macOS');
+    expect(error).to.be.instanceOf(UsageError).with.property('message').that.includes('Linux').and.includes('macOS');
     expect(lock.isOpen()).to.equal(false);
   });
 });

@@ -223,7 +223,7 @@ describe('The options of Redis clients', () => {
     it(`make a connection of ${JSON.stringify(settings)}`, async () => {
       for (const config of [parseConfig(settings), parseConfig([settings])]) {
         expect(await masterOf(config)).to.include({ address, db });
-        expect(config.warnings.filter((warning) => !warning.includes('port is ignored'))).to.deep.equal([]);
+        expect(config.warnings.filter((warning) => !/^(\S+\.)?port /.test(warning))).to.deep.equal([]);
       }
     });
   }
@@ -379,7 +379,7 @@ describe('A connection setting beside a client', () => {
     it(`is rejected if a client lacks the TLS or the database that it asks for: example ${index + 1}`, async () => {
       const { message } = await configErrorOf(() => parseConfig({ connections: clients.map(clientWith), ...settings }));
       expect(message.split(' ')[0]).to.equal(key);
-      expect(message).to.include('set it on the client');
+      expect(message).to.match(/\bclient\b/);
     });
   }
 });

@@ -5,7 +5,10 @@ import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { ConfigParams, type ConfigSource } from '../../../lib/contract/ConfigParams';
 import { Descriptor } from '../../../lib/contract/Descriptor';
 import { References } from '../../../lib/contract/References';
-import { configErrorOf } from '../../support/configErrorOf';
+import { configMessageOf } from '../../support/configErrorOf';
+import { useWording } from '../../support/wording';
+
+const expectWording = useWording(__filename);
 
 /** References whose discovery returns the given connections, and whose store returns a fixed credential. */
 const discovering = (...answers: ConfigSource[]): References =>
@@ -106,134 +109,64 @@ describe('A Redis Cluster in a configuration', () => {
     expect(await nodesOf({ ...blank, cluster: 'a' })).to.equal('a:6379');
   });
 
-  const text = 'the host:port of one node. To name several, use a list or separate them with commas';
-  const uri = 'connection.uri (value hidden, as it may contain a password) must be a URI such as redis-cluster://';
   const cluster = 'a';
-  const bad: [title: string, connection: unknown, message: string][] = [
-    [
-      'together with a host',
-      { cluster, host: 'b' },
-      'connection.cluster cannot be combined with host. Remove one of them',
-    ],
-    [
-      'together with a port',
-      { cluster, port: 1 },
-      'connection.cluster cannot be combined with port. Remove one of them',
-    ],
-    [
-      'together with a URI',
-      { cluster, uri: 'redis://b' },
-      'connection.cluster cannot be combined with uri. Remove one of them',
-    ],
-    [
-      'together with Sentinels',
-      { cluster, sentinels: ['b'], master_name: 'm' },
-      'connection.cluster cannot be combined with sentinels. Remove one of them',
-    ],
-    [
-      'together with a discovery key',
-      { cluster: ['a'], discovery_key: 'k' },
-      'connection.cluster cannot be combined with discovery_key. Remove one of them',
-    ],
-    [
-      'together with the name of a master',
-      { cluster, master_name: 'm' },
-      'connection.master_name applies only to a connection with sentinels. Add sentinels, or remove this setting',
-    ],
-    [
-      'with a database',
-      { cluster, db: 1 },
-      "connection.db is '1', but must be 0. A Redis Cluster has no other databases",
-    ],
-    [
-      'with a database in its URI',
-      'redis-cluster://a/2',
-      "connection.db is '2', but must be 0. A Redis Cluster has no other databases",
-    ],
-    ['with an empty entry', { cluster: ['a', ''] }, `connection.cluster.1 has an empty entry`],
-    ['with a comma at the end', { cluster: 'a,b,' }, `connection.cluster has an empty entry`],
-    [
-      'as a section without a host',
-      { cluster: { port: 7000 } },
-      `connection.cluster.port is '7000', but must be ${text}`,
-    ],
-    ['as a port alone', { cluster: 7000 }, `connection.cluster is '7000', but must be ${text}`],
-    ['as a flag', { cluster: true }, `connection.cluster is 'true', but must be ${text}`],
-    [
-      'as a URI',
-      { cluster: 'redis://:hunter2@a' },
-      `connection.cluster (value hidden, as it may contain a password) must be ${text}`,
-    ],
-    [
-      'as a socket',
-      { cluster: 'unix:///a.sock' },
-      `connection.cluster (value hidden, as it may contain a password) must be ${text}`,
-    ],
-    ['with a wrong port', { cluster: ['a:0'] }, `connection.cluster.0 is 'a:0', but must be ${text}`],
-    [
-      'with a wrong port in a section',
-      { cluster: [{ host: 'a', port: 0 }] },
-      "connection.cluster.0.port is '0', but must be a port from 1 to 65535",
-    ],
-    [
-      'with a section without a host',
-      { cluster: [{ port: 1 }] },
-      "connection.cluster.0.host is '', but must be the host of one node",
-    ],
-    ['with an empty entry in its URI', 'redis-cluster://a,', uri],
-    ['with a wrong port in its URI', 'redis-cluster://u:hunter2@a:0', uri],
-    ['with a slash in the password of its URI', 'redis-cluster://u:hun/ter2@a', uri],
-    ['as several URIs', 'redis-cluster://a,redis-cluster://:hunter2@b', uri],
+  const bad: [title: string, connection: unknown][] = [
+    ['together with a host', { cluster, host: 'b' }],
+    ['together with a port', { cluster, port: 1 }],
+    ['together with a URI', { cluster, uri: 'redis://b' }],
+    ['together with Sentinels', { cluster, sentinels: ['b'], master_name: 'm' }],
+    ['together with a discovery key', { cluster: ['a'], discovery_key: 'k' }],
+    ['together with the name of a master', { cluster, master_name: 'm' }],
+    ['with a database', { cluster, db: 1 }],
+    ['with a database in its URI', 'redis-cluster://a/2'],
+    ['with an empty entry', { cluster: ['a', ''] }],
+    ['with a comma at the end', { cluster: 'a,b,' }],
+    ['as a section without a host', { cluster: { port: 7000 } }],
+    ['as a port alone', { cluster: 7000 }],
+    ['as a flag', { cluster: true }],
+    ['as a URI', { cluster: 'redis://:hunter2@a' }],
+    ['as a socket', { cluster: 'unix:///a.sock' }],
+    ['with a wrong port', { cluster: ['a:0'] }],
+    ['with a wrong port in a section', { cluster: [{ host: 'a', port: 0 }] }],
+    ['with a section without a host', { cluster: [{ port: 1 }] }],
+    ['with an empty entry in its URI', 'redis-cluster://a,'],
+    ['with a wrong port in its URI', 'redis-cluster://u:hunter2@a:0'],
+    ['with a slash in the password of its URI', 'redis-cluster://u:hun/ter2@a'],
+    ['as several URIs', 'redis-cluster://a,redis-cluster://:hunter2@b'],
   ];
-  for (const [title, connection, message] of bad) {
-    it(`is rejected ${title}`, async () => {
-      const error = await configErrorOf(() => mastersOf({ connection }));
-      expect(error.code).to.equal('BAD_CONNECTION');
-      expect(error.message).to.include(message).and.not.include('hunter2');
-    });
+  for (const [title, connection] of bad) {
+    it(`is rejected ${title}`, async () => expectWording(await configMessageOf(() => mastersOf({ connection }))));
   }
 
-  const mustBeAlone =
-    'is a Redis Cluster, which forms a quorum by itself and cannot be combined with other masters. It has to be the only connection';
-  const combinations: [title: string, connections: readonly unknown[], message: string][] = [
-    ['a master', ['redis://a', { cluster: 'b' }], `connections.1 ${mustBeAlone}`],
-    ['a socket', ['unix:///a.sock', 'redis-cluster://b'], `connections.1 ${mustBeAlone}`],
-    ['another cluster', [{ cluster: 'a' }, { cluster: 'b' }], `connections.0 ${mustBeAlone}`],
-    ['the same cluster', [{ cluster: 'a' }, { cluster: 'a' }], `connections.0 ${mustBeAlone}`],
-    [
-      'an in-memory master',
-      ['memory://b', { cluster: 'a' }],
-      'connections.0 is memory://, which exists only in this process and cannot be combined with other masters. It has to be the only connection',
-    ],
+  const combinations: [title: string, connections: readonly unknown[], key: string][] = [
+    ['a master', ['redis://a', { cluster: 'b' }], 'connections.1'],
+    ['a socket', ['unix:///a.sock', 'redis-cluster://b'], 'connections.1'],
+    ['another cluster', [{ cluster: 'a' }, { cluster: 'b' }], 'connections.0'],
+    ['the same cluster', [{ cluster: 'a' }, { cluster: 'a' }], 'connections.0'],
+    ['an in-memory master', ['memory://b', { cluster: 'a' }], 'connections.0'],
   ];
-  for (const [title, connections, message] of combinations) {
+  for (const [title, connections, key] of combinations) {
     it(`is rejected together with ${title}`, async () => {
-      const error = await configErrorOf(() => mastersOf({ connections }));
-      expect([error.code, error.message]).to.deep.equal(['BAD_CONNECTION', message]);
+      expectWording(await configMessageOf(() => mastersOf({ connections }))).to.include(key);
     });
   }
 
   it('is rejected if discovery also returns another master', async () => {
     const references = discovering({ cluster: 'a' }, { host: 'b' });
-    const error = await configErrorOf(() => mastersOf({ connection: { discovery_key: 'k' } }, references));
-    expect(error.message).to.equal(`connection ${mustBeAlone}`);
+    expectWording(await configMessageOf(() => mastersOf({ connection: { discovery_key: 'k' } }, references)));
   });
 
   for (const key of ['clusters', 'Cluster', 'clutser']) {
     it(`is suggested for the unknown setting ${key}`, async () => {
-      const warning = `connection.${key} is not a known setting and is ignored: did you mean \`connection.cluster\`?`;
-      expect(parseConfig({ connection: { host: 'a', [key]: 'b' } }).warnings).to.deep.equal([
-        `${warning} The locks are in database 0 of a:6379`,
-      ]);
-      const error = await configErrorOf(() => parseConfig({ connection: { [key]: 'b' } }));
-      expect(error.message).to.equal(
-        `connection.host is missing. Set one of host, uri, cluster, sentinels or discovery_key. ${warning}`,
-      );
+      const { warnings } = parseConfig({ connection: { host: 'a', [key]: 'b' } });
+      const message = await configMessageOf(() => parseConfig({ connection: { [key]: 'b' } }));
+      for (const text of [warnings[0], message]) expect(text).to.include(key).and.include('`connection.cluster`');
+      expectWording([...warnings, message].join('\n').replaceAll(key, 'KEY'), 'an unknown setting');
     });
   }
 
   it('is ignored with a warning at the top level if connections is set', () => {
     const { warnings } = parseConfig({ cluster: 'a', connections: ['redis://b'] });
-    expect(warnings.join()).to.match(/^cluster at the top level is ignored.*database 0 of b:6379$/);
+    expectWording(warnings).to.match(/^cluster .* b:6379/);
   });
 });

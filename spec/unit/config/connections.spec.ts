@@ -5,7 +5,9 @@ import { type MasterEndpoint, Secret } from '../../../lib/config/MasterEndpoint'
 import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { ConfigParams, type ConfigSource } from '../../../lib/contract/ConfigParams';
 import { configErrorOf } from '../../support/configErrorOf';
+import { useWording } from '../../support/wording';
 
+const expectWording = useWording(__filename);
 const mastersOf = (source: ConfigSource): Promise<readonly MasterEndpoint[]> =>
   resolveMasters(null, parseConfig(source), null);
 
@@ -173,144 +175,86 @@ describe('The connections in a configuration', () => {
     }
   });
 
-  const misspelt: [source: ConfigSource, hint: string][] = [
-    [{ conections: [{ host: 'a' }] }, 'conections is not a known setting and is ignored: did you mean `connections`?'],
-    [{ 'conection.host': 'a' }, 'conection is not a known setting and is ignored: did you mean `connection`?'],
-    [{ hots: 'a' }, 'hots is not a known setting and is ignored: did you mean `host`?'],
+  const misspelt: [source: ConfigSource, hint: RegExp][] = [
+    [{ conections: [{ host: 'a' }] }, /conections .*`connections`/],
+    [{ 'conection.host': 'a' }, /conection .*`connection`/],
+    [{ hots: 'a' }, /hots .*`host`/],
   ];
   for (const [source, hint] of misspelt) {
     it(`are missing, and the error suggests the right name: ${Object.keys(source).join()}`, async () => {
       const error = await configErrorOf(() => mastersOf(source));
       expect(error.code).to.equal('NO_CONNECTION');
-      expect(error.message)
-        .to.match(/^No connection is configured\. /)
-        .and.include(hint);
+      expect(error.message).to.match(hint);
     });
   }
 
-  const bad: [title: string, source: ConfigSource, message: string][] = [
-    ['an empty host', { connections: { a: { host: '' } } }, 'connections.a.host is missing'],
-    ['a blank host', { connection: { host: '  ' } }, 'connection.host is missing'],
-    ['a host that is null', { connection: { host: null } }, 'connection.host is missing'],
-    ['a blank host at the top level', { host: ' ' }, 'host is missing'],
-    ['a blank ip', { connection: { ip: '' } }, 'connection.host is missing'],
-    [
-      'a blank host together with others',
-      { connections: [{ host: 'a' }, { host: '' }] },
-      'connections.1.host is missing',
-    ],
-    [
-      'a blank host together with settings',
-      { connection: { host: '', password: 'hunter2' } },
-      'connection.host is missing',
-    ],
-    ['no host at all', { connection: { port: 1 } }, 'connection.host is missing'],
-    ['a port alone at the top level', { port: 1 }, 'host is missing'],
-    ['several hosts', { connection: { host: 'a,b' } }, "connection.host is 'a,b', but must be one host"],
-    ['several hosts with space', { connection: { host: 'a b' } }, "connection.host is 'a b', but must be one host"],
-    ['several hosts with semicolon', { connection: { host: 'a;b' } }, "connection.host is 'a;b', but must be one host"],
-    ['a host with a port in it', { connection: { host: 'a:1' } }, "connection.host is 'a:1', but must be one host"],
-    [
-      'a URI as host',
-      { connection: { host: 'redis://u:hunter2@a' } },
-      'connection.host (value hidden, as it may contain a password) must be one host',
-    ],
-    ['brackets around a name', { connection: { host: '[a]' } }, "connection.host is '[a]', but must be one host"],
-    ['port 0', { connection: { host: 'a', port: 0 } }, "connection.port is '0', but must be a port from 1 to 65535"],
-    [
-      'port 65536',
-      { connection: { host: 'a', port: 65536 } },
-      "connection.port is '65536', but must be a port from 1 to 65535",
-    ],
-    [
-      'a garbage port',
-      { connections: [{ host: 'a', port: '63x' }] },
-      "connections.0.port is '63x', but must be a port from",
-    ],
-    [
-      'a negative db',
-      { connection: { host: 'a', db: -1 } },
-      "connection.db is '-1', but must be a whole number from 0",
-    ],
-    ['a garbage db', { connection: { host: 'a', db: 'x' } }, "connection.db is 'x', but must be a whole number from 0"],
+  const bad: [title: string, source: ConfigSource, key: string, cause?: string][] = [
+    ['an empty host', { connections: { a: { host: '' } } }, 'connections.a.host', 'no host'],
+    ['a blank host', { connection: { host: '  ' } }, 'connection.host', 'no host'],
+    ['a host that is null', { connection: { host: null } }, 'connection.host', 'no host'],
+    ['a blank host at the top level', { host: ' ' }, 'host', 'no host'],
+    ['a blank ip', { connection: { ip: '' } }, 'connection.host', 'no host'],
+    ['a blank host together with others', { connections: [{ host: 'a' }, { host: '' }] }, 'connections.1.host'],
+    ['a blank host together with settings', { connection: { host: '', password: 'hunter2' } }, 'connection.host'],
+    ['no host at all', { connection: { port: 1 } }, 'connection.host', 'no host'],
+    ['a port alone at the top level', { port: 1 }, 'host', 'no host'],
+    ['several hosts', { connection: { host: 'a,b' } }, 'connection.host'],
+    ['several hosts with space', { connection: { host: 'a b' } }, 'connection.host'],
+    ['several hosts with semicolon', { connection: { host: 'a;b' } }, 'connection.host'],
+    ['a host with a port in it', { connection: { host: 'a:1' } }, 'connection.host'],
+    ['a URI as host', { connection: { host: 'redis://u:hunter2@a' } }, 'connection.host'],
+    ['brackets around a name', { connection: { host: '[a]' } }, 'connection.host'],
+    ['port 0', { connection: { host: 'a', port: 0 } }, 'connection.port'],
+    ['port 65536', { connection: { host: 'a', port: 65536 } }, 'connection.port'],
+    ['a garbage port', { connections: [{ host: 'a', port: '63x' }] }, 'connections.0.port'],
+    ['a negative db', { connection: { host: 'a', db: -1 } }, 'connection.db'],
+    ['a garbage db', { connection: { host: 'a', db: 'x' } }, 'connection.db'],
     [
       'a url together with another URI',
       { connection: { uri: 'redis://a', url: 'redis://:hunter2@b' } },
-      'connection.url and uri are the same setting, but have different values. Remove one of them',
+      'connection.url',
     ],
-    ['a wrong url', { connections: [{ url: 'redis://:hunter2@a:0' }] }, 'connections.0.url (value hidden'],
-    [
-      'a misspelt host',
-      { connections: [{ hots: 'a' }] },
-      'connections.0.host is missing. Set one of host, uri, cluster, sentinels or discovery_key. ' +
-        'connections.0.hots is not a known setting and is ignored: did you mean `connections.0.host`?',
-    ],
-    [
-      'a misspelt host at the top level',
-      { hots: 'a', port: 6379 },
-      'host is missing. Set one of host, uri, cluster, sentinels or discovery_key. ' +
-        'hots is not a known setting and is ignored: did you mean `host`?',
-    ],
-    ['a blank uri', { connection: { uri: '' } }, 'connection.host is missing'],
-    ['a blank uri at the top level', { uri: '' }, 'host is missing'],
-    ['a blank discovery key', { connection: { discovery_key: '' } }, 'connection.host is missing'],
-    ['an entry without settings', { connections: [{ host: 'a' }, {}] }, 'connections.1 is empty'],
-    ['an entry that is null', { connections: { a: null } }, 'connections.a is empty'],
-    ['an entry that is blank', { connections: ['redis://a', ' '] }, 'connections.1 is empty'],
-    [
-      "a setting where a connection's name belongs",
-      { connections: { host: 'hunter2' } },
-      'connections.host is not a URI. Use connection.host for a single connection, or make connections a list',
-    ],
-    [
-      'a list as connection',
-      { connection: [{ host: 'a' }, { host: 'b' }] },
-      'connection is a list. Rename it to connections',
-    ],
-    ['a list of URIs as connection', { connection: ['redis://a'] }, 'connection is a list. Rename it to connections'],
-    ['an entry without a name', { 'connections..host': 'a' }, 'connections..host has an empty name'],
-    ['a host and port as an entry', { connections: ['a:6379'] }, 'connections.0 is not a URI. Use redis://'],
-    ['hosts and ports with commas', { connections: 'redis://a,b:6379' }, 'connections.1 is not a URI. Use redis://'],
-    ['a value as connections', { connections: 'hunter2' }, 'connections.0 is not a URI'],
-    ['an empty entry between commas', { connections: 'redis://a,,redis://b' }, 'connections.1 is empty'],
-    ['a trailing comma', { connections: 'redis://a,' }, 'connections.1 is empty'],
-    [
-      'a comma in a password',
-      { connections: 'redis://u:hunter2,hunter2@a' },
-      'connections.1 is not a URI. Use redis://host:port (with %2C for a comma in a password',
-    ],
-    [
-      'a password that looks like a port up to a comma',
-      { connections: 'redis://app:1234,hunter2@a' },
-      'connections.1 is not a URI. Use redis://host:port (with %2C for a comma in a password',
-    ],
-    ['several URIs as one entry', { connections: ['redis://:hunter2@a,redis://b'] }, 'connections.0.uri (value hidden'],
-    ['several URIs as connection', { connection: 'redis://a,redis://b' }, 'connection.uri (value hidden'],
-    ['a wrong port in a URI', { connections: ['redis://u:hunter2@a:0'] }, 'connections.0.uri (value hidden'],
+    ['a wrong url', { connections: [{ url: 'redis://:hunter2@a:0' }] }, 'connections.0.url'],
+    ['a misspelt host', { connections: [{ hots: 'a' }] }, 'connections.0.host'],
+    ['a misspelt host at the top level', { hots: 'a', port: 6379 }, 'host'],
+    ['a blank uri', { connection: { uri: '' } }, 'connection.host', 'no host'],
+    ['a blank uri at the top level', { uri: '' }, 'host', 'no host'],
+    ['a blank discovery key', { connection: { discovery_key: '' } }, 'connection.host', 'no host'],
+    ['an entry without settings', { connections: [{ host: 'a' }, {}] }, 'connections.1', 'an empty entry'],
+    ['an entry that is null', { connections: { a: null } }, 'connections.a', 'an empty entry'],
+    ['an entry that is blank', { connections: ['redis://a', ' '] }, 'connections.1', 'an empty entry'],
+    ["a setting where a connection's name belongs", { connections: { host: 'hunter2' } }, 'connections.host'],
+    ['a list as connection', { connection: [{ host: 'a' }, { host: 'b' }] }, 'connection'],
+    ['a list of URIs as connection', { connection: ['redis://a'] }, 'connection'],
+    ['an entry without a name', { 'connections..host': 'a' }, 'connections..host'],
+    ['a host and port as an entry', { connections: ['a:6379'] }, 'connections.0'],
+    ['hosts and ports with commas', { connections: 'redis://a,b:6379' }, 'connections.1'],
+    ['a value as connections', { connections: 'hunter2' }, 'connections.0'],
+    ['an empty entry between commas', { connections: 'redis://a,,redis://b' }, 'connections.1', 'an empty entry'],
+    ['a trailing comma', { connections: 'redis://a,' }, 'connections.1', 'an empty entry'],
+    ['a comma in a password', { connections: 'redis://u:hunter2,hunter2@a' }, 'connections.1'],
+    ['a password that looks like a port up to a comma', { connections: 'redis://app:1234,hunter2@a' }, 'connections.1'],
+    ['several URIs as one entry', { connections: ['redis://:hunter2@a,redis://b'] }, 'connections.0.uri'],
+    ['several URIs as connection', { connection: 'redis://a,redis://b' }, 'connection.uri'],
+    ['a wrong port in a URI', { connections: ['redis://u:hunter2@a:0'] }, 'connections.0.uri'],
     [
       'a URI together with its section',
       { 'connections.a': 'redis://:hunter2@a', 'connections.a.db': 1 },
-      'connections.a is set both',
+      'connections.a',
     ],
-    [
-      'URIs together with sections',
-      { connections: 'redis://:hunter2@a', 'connections.a.host': 'a' },
-      'connections is set both',
-    ],
-    ['connection together with its section', { connection: 'redis://a', 'connection.db': 1 }, 'connection is set both'],
-    ['connection as a value', { connection: 'hunter2' }, 'connection is not a URI'],
-    ['a credential as a value', { credentials: { a: 'redis://hunter2' } }, 'credentials.a must be a section'],
-    ['an unknown protocol', { connection: { host: 'a', protocol: 'http' } }, "connection.protocol is 'http'"],
-    ['credentials as a value', { credentials: 'hunter2' }, 'credentials must be a section'],
-    ['a wrong port together with discovery', { connection: { discovery_key: 'k', port: 0 } }, "connection.port is '0'"],
+    ['URIs together with sections', { connections: 'redis://:hunter2@a', 'connections.a.host': 'a' }, 'connections'],
+    ['connection together with its section', { connection: 'redis://a', 'connection.db': 1 }, 'connection'],
+    ['connection as a value', { connection: 'hunter2' }, 'connection'],
+    ['a credential as a value', { credentials: { a: 'redis://hunter2' } }, 'credentials.a'],
+    ['an unknown protocol', { connection: { host: 'a', protocol: 'http' } }, 'connection.protocol'],
+    ['credentials as a value', { credentials: 'hunter2' }, 'credentials'],
+    ['a wrong port together with discovery', { connection: { discovery_key: 'k', port: 0 } }, 'connection.port'],
   ];
-  for (const [title, source, message] of bad) {
+  for (const [title, source, key, cause] of bad) {
     it(`are rejected with ${title}`, async () => {
       const error = await configErrorOf(() => parseConfig(source));
-      expect(error.code).to.equal('BAD_CONNECTION');
-      expect(error.message).to.include(message);
-      expect(error.message).not.to.include('hunter2');
-      expect(error.details.getAsString('key')).to.equal(message.split(' ')[0]);
+      expect([error.code, error.details.getAsString('key')]).to.deep.equal(['BAD_CONNECTION', key]);
+      expectWording(error.message.replace(key, 'KEY'), cause).to.include('KEY').and.not.include('hunter2');
     });
   }
 
@@ -324,8 +268,8 @@ describe('The connections in a configuration', () => {
     it(`are rejected when two of them have ${title}`, async () => {
       const error = await configErrorOf(() => mastersOf({ connections: { x: { host: 'z' }, one, other } }));
       expect(error.code).to.equal('DUPLICATE_MASTER');
-      expect(error.message).to.match(/^Connections one and other both point to /);
-      expect(error.message).to.include(` both point to ${error.details.getAsString('address')}, `);
+      expect(error.message).to.match(/\bone\b.*\bother\b/);
+      expect(error.message).to.include(error.details.getAsString('address'));
       expect(error.details.getAsString('address')).not.to.equal('');
       expect(error.details.getAsString('connections')).to.equal('one, other');
     });

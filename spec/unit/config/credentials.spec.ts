@@ -5,7 +5,10 @@ import { ConfigParams, type ConfigSource } from '../../../lib/contract/ConfigPar
 import { type ContextLike, type IContext, Context } from '../../../lib/contract/Context';
 import { Descriptor } from '../../../lib/contract/Descriptor';
 import { type IReferences, References } from '../../../lib/contract/References';
-import { configErrorOf } from '../../support/configErrorOf';
+import { configMessageOf } from '../../support/configErrorOf';
+import { useWording } from '../../support/wording';
+
+const expectWording = useWording(__filename);
 
 /** Returns `name user:password` for each master. */
 const credentialsOf = async (source: ConfigSource, references: IReferences | null = null): Promise<string[]> =>
@@ -134,67 +137,40 @@ describe('The credentials in a configuration', () => {
     it(`can be ${title}`, async () => expect(await credentialsOf(source)).to.deep.equal(expected));
   }
 
-  const bad: [title: string, source: ConfigSource, message: string][] = [
+  const bad: [title: string, source: ConfigSource][] = [
     [
       'several credentials, none of them with the name of the connection',
       { connections: twoConnections, credentials: { a: { password: 'hunter2' }, c: { password: 'hunter2' } } },
-      'connections.b has no credential: there are credentials only for a, c',
     ],
     [
       'a single credential with the name of another connection',
       { connections: twoConnections, credentials: { a: { password: 'hunter2' } } },
-      'connections.b has no credential: there are credentials only for a',
     ],
     [
       'several credentials and a single connection',
       { connection: { host: 'a' }, credentials: { a: { password: 'hunter2' }, b: { password: 'hunter2' } } },
-      'connection has no credential',
     ],
-    ['a credential without password or key', { host: 'a', credential: { username: 'u' } }, 'credential has neither'],
-    [
-      'a user with a blank password',
-      { host: 'a', credential: { user: 'u', password: '' } },
-      'credential has neither a password nor a store_key. Add one of them',
-    ],
+    ['a credential without password or key', { host: 'a', credential: { username: 'u' } }],
+    ['a user with a blank password', { host: 'a', credential: { user: 'u', password: '' } }],
     // If it were ignored, one credential would remain, and master a would get the password of b.
     [
       'a blank credential together with another',
       { connections: twoConnections, credentials: { a: { password: '' }, b: { password: 'hunter2' } } },
-      'credentials.a has neither a password nor a store_key. Add one of them',
     ],
     [
       'an empty credential together with another',
       { connections: twoConnections, credentials: { a: null, b: { password: 'hunter2' } } },
-      'credentials.a has neither a password nor a store_key. Add one of them',
     ],
-    [
-      'a user without a password',
-      { connection: { uri: 'redis://hunter2@a' } },
-      'connection has a username but no password. Add the password',
-    ],
+    ['a user without a password', { connection: { uri: 'redis://hunter2@a' } }],
     [
       'two different users for one password',
       { connection: { uri: 'redis://hunter2@a' }, credential: { username: 'u', password: 'hunter2' } },
-      'connection has two different usernames. Set the username and its password in one place',
     ],
-    [
-      'a store key without references',
-      { host: 'a', credential: { store_key: 'k' } },
-      "credential.store_key is 'k', but the references contain no",
-    ],
-    [
-      'an entry without settings',
-      { host: 'a', credentials: { password: 'hunter2' } },
-      'credentials.password must be a section',
-    ],
+    ['a store key without references', { host: 'a', credential: { store_key: 'k' } }],
+    ['an entry without settings', { host: 'a', credentials: { password: 'hunter2' } }],
   ];
-  for (const [title, source, message] of bad) {
-    it(`are rejected with ${title}`, async () => {
-      const error = await configErrorOf(() => credentialsOf(source));
-      expect(error.code).to.equal('BAD_CONNECTION');
-      expect(error.message).to.include(message);
-      expect(error.message).not.to.include('hunter2');
-    });
+  for (const [title, source] of bad) {
+    it(`are rejected with ${title}`, async () => expectWording(await configMessageOf(() => credentialsOf(source))));
   }
 });
 
@@ -247,25 +223,17 @@ describe('Credential stores', () => {
     ]);
   });
 
-  const bad: [title: string, stores: Store[], message: string][] = [
-    ['no store in the references', [], "credential.store_key is 'k', but the references contain no credential store"],
-    ['no store that knows it', [new Store({}), new Store({ k: null })], "'k', but no credential store knows this key"],
-    [
-      'a stored credential without a password',
-      [new Store({ k: new ConfigParams() })],
-      "'k', but the stored credential has no password",
-    ],
-    [
-      'a stored credential with a blank password',
-      [new Store({ k: ConfigParams.fromTuples('password', '') })],
-      "'k', but the stored credential has no password",
-    ],
+  const bad: [title: string, stores: Store[]][] = [
+    ['no store in the references', []],
+    ['no store that knows it', [new Store({}), new Store({ k: null })]],
+    ['a stored credential without a password', [new Store({ k: new ConfigParams() })]],
+    ['a stored credential with a blank password', [new Store({ k: ConfigParams.fromTuples('password', '') })]],
   ];
-  for (const [title, stores, message] of bad) {
+  for (const [title, stores] of bad) {
     it(`cause an error with ${title}`, async () => {
-      const error = await configErrorOf(() => credentialsOf(source, referencesOf(...stores)));
-      expect(error.code).to.equal('BAD_CONNECTION');
-      expect(error.message).to.include(message);
+      expectWording(await configMessageOf(() => credentialsOf(source, referencesOf(...stores)))).to.include(
+        'store_key',
+      );
     });
   }
 

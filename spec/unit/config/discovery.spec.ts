@@ -6,7 +6,10 @@ import { ConfigParams, type ConfigSource } from '../../../lib/contract/ConfigPar
 import type { IContext } from '../../../lib/contract/Context';
 import { Descriptor } from '../../../lib/contract/Descriptor';
 import { References } from '../../../lib/contract/References';
-import { configErrorOf } from '../../support/configErrorOf';
+import { configErrorOf, configMessageOf } from '../../support/configErrorOf';
+import { useWording } from '../../support/wording';
+
+const expectWording = useWording(__filename);
 
 class Discovery {
   readonly lookups: [context: IContext, key: string][] = [];
@@ -117,11 +120,7 @@ describe('Discovery', () => {
   it('is required for a discovery_key', async () => {
     const source = { connections: { x: { discovery_key: 'k' } } };
     for (const references of [null, new References()]) {
-      const error = await configErrorOf(() => resolveMasters('123', parseConfig(source), references));
-      expect(error.code).to.equal('BAD_CONNECTION');
-      expect(error.message).to.equal(
-        "connections.x.discovery_key is 'k', but the references contain no discovery component. Pass one to setReferences() before the lock opens",
-      );
+      expectWording(await configMessageOf(() => resolveMasters('123', parseConfig(source), references)));
     }
   });
 
@@ -130,22 +129,20 @@ describe('Discovery', () => {
       resolve({ discovery_key: 'k' }, new Discovery({}), new Discovery({ k: [null] })),
     );
     expect(error.code).to.equal('BAD_CONNECTION');
-    expect(error.message).to.include("discovery_key is 'k', but no discovery component knows this key");
+    expectWording(error.message).to.include('discovery_key');
     expect(error.details.getAsString('value')).to.equal('k');
   });
 
-  const bad: [title: string, found: ConfigParams, message: string][] = [
-    ['no host', connection('port', 1), 'connections.x.host is missing: discovery returned a connection with neither'],
-    ['a blank host', connection('host', ''), 'connections.x.host is missing'],
-    ['a garbage port', connection('host', 'a', 'port', 'x'), "connections.x.port is 'x'"],
-    ['a wrong URI', connection('uri', 'redis://:hunter2@a:x'), 'connections.x.uri (value hidden'],
+  const bad: [title: string, found: ConfigParams, key: string][] = [
+    ['no host', connection('port', 1), 'connections.x.host'],
+    ['a blank host', connection('host', ''), 'connections.x.host'],
+    ['a garbage port', connection('host', 'a', 'port', 'x'), 'connections.x.port'],
+    ['a wrong URI', connection('uri', 'redis://:hunter2@a:x'), 'connections.x.uri'],
   ];
-  for (const [title, found, message] of bad) {
+  for (const [title, found, key] of bad) {
     it(`causes an error when it returns ${title}`, async () => {
       const source = { connections: { x: { discovery_key: 'k' } } };
-      const error = await configErrorOf(() => resolve(source, new Discovery({ k: [found] })));
-      expect(error.code).to.equal('BAD_CONNECTION');
-      expect(error.message).to.include(message);
+      expectWording(await configMessageOf(() => resolve(source, new Discovery({ k: [found] })))).to.include(key);
     });
   }
 
@@ -154,9 +151,7 @@ describe('Discovery', () => {
     for (const found of [connection('host', 'a'), '10.0.0.1']) {
       discovery.resolveAll = async () => found as never;
       const error = await configErrorOf(() => resolve({ discovery_key: 'k', host: 'old' }, discovery));
-      expect(error.message).to.equal(
-        "discovery_key is 'k', but discovery did not return a list. Make resolveAll() return an array",
-      );
+      expectWording(error.message).to.include('resolveAll()');
     }
   });
 

@@ -7,6 +7,9 @@ import { ConfigException } from 'pip-services4-commons-node';
 import { createSandbox, type SinonFakeTimers } from 'sinon';
 import { Descriptor, References, RedisLock, type RedisLockConfigSource } from '../../../lib';
 import { thrownBy } from '../../support/locks';
+import { useWording } from '../../support/wording';
+
+const expectWording = useWording(__filename);
 
 /** A lookup result that the spec settles after the lock has given up. */
 class DeferredResult {
@@ -33,30 +36,16 @@ describe('Opening a lock without a response', () => {
     unhandled.length = 0;
   });
 
-  const cases: readonly (readonly [
-    source: string,
-    config: (late: DeferredResult) => RedisLockConfigSource,
-    message: string,
-  ])[] = [
-    [
-      'from discovery',
-      () => ({ connection: { discovery_key: 'masters' } }),
-      "connection.discovery_key is 'masters', but the discovery component did not respond within",
-    ],
-    [
-      'from the credential store',
-      () => ({ host: 'a', credential: { store_key: 'vault' } }),
-      "credential.store_key is 'vault', but the credential store did not respond within",
-    ],
+  const cases: readonly (readonly [source: string, config: (late: DeferredResult) => RedisLockConfigSource])[] = [
+    ['from discovery', () => ({ connection: { discovery_key: 'masters' } })],
+    ['from the credential store', () => ({ host: 'a', credential: { store_key: 'vault' } })],
     [
       'from a credential function',
       (late) => ({ host: 'a', credentials: { a: async () => (await late.promise) as { password: string } } }),
-      'credentials.a is a function that did not respond within',
     ],
     [
       'from a password function',
       (late) => ({ host: 'a', credential: { password: async () => (await late.promise) as string } }),
-      'credential is a function that did not respond within',
     ],
   ];
   const openWith = (
@@ -78,7 +67,7 @@ describe('Opening a lock without a response', () => {
     return { lock, opened: lock.open('123') };
   };
 
-  for (const [source, config, message] of cases) {
+  for (const [source, config] of cases) {
     for (const [title, settle] of [
       ['a late result', (late: DeferredResult) => late.answer([{ host: 'b' }])],
       ['a late failure', (late: DeferredResult) => late.fail(new Error('too late'))],
@@ -90,7 +79,7 @@ describe('Opening a lock without a response', () => {
         await clock.tickAsync(9_999);
         expect(clock.countTimers()).to.equal(1);
         await clock.tickAsync(2);
-        expect((await thrown).message).to.equal(`${message} 10000 ms. Check that its source is reachable`);
+        expectWording((await thrown).message.replace('10000', 'LIMIT'), source).to.include('LIMIT ms');
 
         settle(late);
         sandbox.restore();
@@ -107,7 +96,7 @@ describe('Opening a lock without a response', () => {
       await clock.tickAsync(29_999);
       expect(clock.countTimers()).to.equal(1);
       await clock.tickAsync(2);
-      expect((await thrown).message).to.equal(`${message} 30000 ms. Check that its source is reachable`);
+      expectWording((await thrown).message.replace('30000', 'LIMIT'), source).to.include('LIMIT ms');
     });
 
     it(`${source} leaves no timer when the lock closes meanwhile`, async () => {

@@ -2,8 +2,10 @@ import { expect } from 'chai';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { type LockOptions, OPTION_KEYS, quorumSize } from '../../../lib/config/LockOptions';
 import { ConfigParams } from '../../../lib/contract/ConfigParams';
-import { configErrorOf } from '../../support/configErrorOf';
+import { configErrorOf, configMessageOf } from '../../support/configErrorOf';
+import { useWording } from '../../support/wording';
 
+const expectWording = useWording(__filename);
 const optionsOf = (options: Record<string, unknown>): LockOptions => parseConfig({ options }).options;
 
 const MAX_VALUE = 2147483647;
@@ -50,14 +52,10 @@ describe('The options in a configuration', () => {
         const error = await configErrorOf(() => optionsOf({ [key]: value }));
         const shown = String(value);
         expect(error.code, String(value)).to.equal('BAD_OPTION');
-        expect(error.message).to.equal(
-          `options.${key} is '${shown}', but must be a whole number from ${min} to ${max}`,
-        );
-        expect({ ...error.details }).to.deep.equal({
-          key: `options.${key}`,
-          value: shown,
-          bound: `a whole number from ${min} to ${max}`,
-        });
+        const bound = error.details.getAsString('bound');
+        expect(error.message).to.include(`options.${key} `).and.include(`'${shown}'`).and.include(bound);
+        expect({ ...error.details }).to.deep.equal({ key: `options.${key}`, value: shown, bound });
+        expectWording(bound.replace(` ${min} `, ' MIN ').replace(` ${max}`, ' MAX'), 'a range').to.match(/MIN.*MAX/);
       }
     });
   }
@@ -82,14 +80,12 @@ describe('The options in a configuration', () => {
       expect(optionsOf({ [written]: value })).to.deep.equal(optionsOf({ [key]: value }));
       expect(optionsOf({ [written]: value, [key]: '' })).to.deep.equal(optionsOf({ [key]: value }));
       expect(parseConfig({ options: { [written]: value } }).warnings).to.deep.equal([]);
-      expect((await configErrorOf(() => optionsOf({ [written]: 'x' }))).message).to.include(
-        `options.${written} is 'x'`,
+      expect(await configMessageOf(() => optionsOf({ [written]: 'x' }), 'BAD_OPTION')).to.match(
+        RegExp(`${written} .*'x'`),
       );
       const both = await configErrorOf(() => optionsOf({ [written]: value, [key]: value }));
-      expect([both.code, both.message]).to.deep.equal([
-        'BAD_OPTION',
-        `options.${written} is another name for options.${key}. Set only one of them`,
-      ]);
+      expect(both.code).to.equal('BAD_OPTION');
+      expectWording(both.message.replace(written, 'ALIAS').replace(key, 'KEY'), 'both names').to.match(/ALIAS.*KEY/);
       expect({ ...both.details }).to.include({ value: String(value) });
     });
   }
@@ -105,9 +101,8 @@ describe('The options in a configuration', () => {
     ];
     for (const [value, factor] of good) expect(optionsOf({ drift_factor: value }).driftFactor).to.equal(factor);
     for (const value of [1, -0.1, '0.1x', 'x', '.', '1e', '1%', Infinity]) {
-      const error = await configErrorOf(() => optionsOf({ drift_factor: value }));
-      expect(error.code, String(value)).to.equal('BAD_OPTION');
-      expect(error.message).to.match(/^options\.drift_factor .* must be a number that is at least 0 and less than 1$/);
+      const message = await configMessageOf(() => optionsOf({ drift_factor: value }), 'BAD_OPTION');
+      expect(message).to.match(/^options\.drift_factor .* 0 .* 1$/);
     }
   });
 
@@ -120,9 +115,8 @@ describe('The options in a configuration', () => {
         expect(optionsOf({ [key]: value })[field], String(value)).to.equal(false);
       }
       for (const value of ['on', 'y', '2', 'truee']) {
-        const error = await configErrorOf(() => optionsOf({ [key]: value }));
-        expect(error.code, String(value)).to.equal('BAD_OPTION');
-        expect(error.message).to.include(`options.${key} is '${value}', but must be true or false`);
+        const message = await configMessageOf(() => optionsOf({ [key]: value }), 'BAD_OPTION');
+        expect(message).to.match(new RegExp(`options.${key} .*'${value}'.* true .* false`));
       }
     });
   }
@@ -130,9 +124,7 @@ describe('The options in a configuration', () => {
   it('accept only letters, digits and . _ - / in owner', async () => {
     for (const owner of ['web-1', 'a/b_c.d', 'x'.repeat(100)]) expect(optionsOf({ owner }).owner).to.equal(owner);
     for (const owner of ['a b', 'a@b', 'a,b', 'a:b', 'ä', 'x'.repeat(101)]) {
-      const error = await configErrorOf(() => optionsOf({ owner }));
-      expect(error.code).to.equal('BAD_OPTION');
-      expect(error.message).to.contain('options.owner').and.to.contain('letters, digits and . _ - /');
+      expect(await configMessageOf(() => optionsOf({ owner }), 'BAD_OPTION')).to.match(/options\.owner .* \. _ - \//);
     }
     expect((await configErrorOf(() => optionsOf({ owner: 'a b' }))).message).to.contain("'a b'");
   });
@@ -148,10 +140,7 @@ describe('The options in a configuration', () => {
   });
 
   it('keep a value that may be a secret out of the error', async () => {
-    const error = await configErrorOf(() => optionsOf({ ttl: 'redis://:hunter2@host' }));
-    expect(error.message).to.equal(
-      'options.ttl (value hidden, as it may contain a password) must be a whole number from 10 to 2147483647',
-    );
+    expectWording(await configMessageOf(() => optionsOf({ ttl: 'redis://:hunter2@host' }), 'BAD_OPTION'));
   });
 });
 
@@ -177,11 +166,8 @@ describe('The quorum', () => {
 
   for (const quorum of [1, 2, 6]) {
     it(`cannot be ${quorum} of 5, and the error gives the allowed range`, async () => {
-      const error = await configErrorOf(() => quorumSize(optionsOf({ quorum }), 5));
-      expect(error.code).to.equal('BAD_OPTION');
-      expect(error.message).to.equal(
-        `options.quorum is '${quorum}', but must be a whole number from 3 (a majority of 5 masters) to 5`,
-      );
+      const message = await configMessageOf(() => quorumSize(optionsOf({ quorum }), 5), 'BAD_OPTION');
+      expect(message).to.match(new RegExp(`^options.quorum .*'${quorum}'.* 3 .* 5 .* 5$`));
     });
   }
 });

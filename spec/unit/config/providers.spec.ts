@@ -1,8 +1,10 @@
 import { expect } from 'chai';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { resolveMasters } from '../../../lib/config/resolveMasters';
-import { configErrorOf } from '../../support/configErrorOf';
+import { configMessageOf } from '../../support/configErrorOf';
+import { useWording } from '../../support/wording';
 
+const expectWording = useWording(__filename);
 const open = async (source: object): Promise<readonly string[]> => {
   const masters = await resolveMasters(null, parseConfig(source), null);
   return masters.map(({ username, password }) => `${username ?? '-'}:${password?.reveal() ?? '-'}`);
@@ -38,11 +40,8 @@ describe('A function in the credentials', () => {
     ['an empty string', ''],
   ] as const) {
     it(`causes an error when it returns ${title} as a password`, async () => {
-      const error = await configErrorOf(() => open({ host: 'a', credential: { password: () => answer } }));
-      expect(error.code).to.equal('BAD_CONNECTION');
-      expect(error.message).to.equal(
-        'credential.password is a function that returned no credential. Return a password or { username, password }',
-      );
+      const message = await configMessageOf(() => open({ host: 'a', credential: { password: () => answer } }));
+      expectWording(message, 'no password').to.include('credential.password');
     });
   }
 
@@ -51,11 +50,8 @@ describe('A function in the credentials', () => {
     ['a misspelt password key', { username: 'u', passwd: 'hunter2' }],
   ] as const) {
     it(`causes an error that does not mention a credential store when it returns a credential with ${title}`, async () => {
-      const error = await configErrorOf(() => open({ host: 'a', credential: () => answer }));
-      expect(error.code).to.equal('BAD_CONNECTION');
-      expect(error.message).to.equal(
-        'credential is a function that returned no password. Return a password or { username, password }',
-      );
+      const message = await configMessageOf(() => open({ host: 'a', credential: () => answer }));
+      expectWording(message, 'a credential without a password').not.to.include('store');
     });
   }
 });

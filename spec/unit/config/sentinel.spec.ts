@@ -5,8 +5,10 @@ import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { ConfigParams, type ConfigSource } from '../../../lib/contract/ConfigParams';
 import { Descriptor } from '../../../lib/contract/Descriptor';
 import { References } from '../../../lib/contract/References';
-import { configErrorOf } from '../../support/configErrorOf';
+import { configErrorOf, configMessageOf } from '../../support/configErrorOf';
+import { useWording } from '../../support/wording';
 
+const expectWording = useWording(__filename);
 const references = References.fromTuples(
   new Descriptor('app', 'discovery', 'memory', 'd', '1.0'),
   { resolveAll: async () => [ConfigParams.fromTuples('sentinels', 'a,b', 'master_name', 'm')] },
@@ -78,93 +80,38 @@ describe('The Sentinels in a configuration', () => {
   });
 
   const m = { master_name: 'm' };
-  const bad: [title: string, connection: object, message: string][] = [
-    ['without a name', { sentinels: ['a'] }, 'connection.master_name is missing'],
-    ['with a blank name', { sentinels: ['a'], master_name: ' ' }, 'connection.master_name is missing'],
-    [
-      'together with a host',
-      { ...m, sentinels: ['a'], host: 'b' },
-      'connection.sentinels cannot be combined with host',
-    ],
-    [
-      'together with a URI',
-      { ...m, sentinels: ['a'], uri: 'redis://b' },
-      'connection.sentinels cannot be combined with uri',
-    ],
-    ['together with a port', { ...m, sentinels: ['a'], port: 1 }, 'connection.sentinels cannot be combined with port'],
-    [
-      'together with a discovery key',
-      { ...m, sentinels: 'a', discovery_key: 'k' },
-      'connection.sentinels cannot be combined with disc',
-    ],
-    [
-      'when only master_name is set',
-      { master_name: 'm' },
-      'connection.master_name applies only to a connection with sentinels. Add sentinels, or remove this setting',
-    ],
-    [
-      'when only sentinel_password is set',
-      { host: 'a', sentinel_password: 'hunter2' },
-      'connection.sentinel_password applies only to a connection with sentinels',
-    ],
-    [
-      'as an empty list',
-      { ...m, sentinels: [] },
-      'connection.master_name applies only to a connection with sentinels. Add sentinels, or remove this setting',
-    ],
-    [
-      'as a blank string',
-      { ...m, sentinels: ' ' },
-      'connection.master_name applies only to a connection with sentinels. Add sentinels, or remove this setting',
-    ],
-    [
-      'as blank entries alone',
-      { ...m, sentinels: ['', null] },
-      'connection.master_name applies only to a connection with sentinels. Add sentinels, or remove this setting',
-    ],
-    ['as a section that is blank', { ...m, sentinels: ['a', { host: '' }] }, "connection.sentinels.1.host is ''"],
-    ['with an empty entry', { ...m, sentinels: ['a', ''] }, 'connection.sentinels.1 has an empty entry'],
-    ['with an empty part', { ...m, sentinels: 'a,,b' }, 'connection.sentinels has an empty entry'],
-    [
-      'as a URI',
-      { ...m, sentinels: ['redis://:hunter2@a'] },
-      'connection.sentinels.0 (value hidden, as it may contain a password) must be the host:port of one',
-    ],
-    [
-      'with a wrong port',
-      { ...m, sentinels: ['a:0'] },
-      "connection.sentinels.0 is 'a:0', but must be the host:port of one",
-    ],
-    [
-      'with a wrong port in a section',
-      { ...m, sentinels: [{ host: 'a', port: 0 }] },
-      "connection.sentinels.0.port is '0'",
-    ],
-    ['with a section without a host', { ...m, sentinels: [{ port: 1 }] }, "connection.sentinels.0.host is ''"],
-    ['with a duplicate', { ...m, sentinels: ['a', 'A:26379'] }, 'connection.sentinels contains a:26379 twice'],
-    [
-      'with a user and no password',
-      { ...m, sentinels: 'a', sentinel_username: 'u' },
-      'connection has a username but no',
-    ],
+  const bad: [title: string, connection: object, cause?: string][] = [
+    ['without a name', { sentinels: ['a'] }, 'no name'],
+    ['with a blank name', { sentinels: ['a'], master_name: ' ' }, 'no name'],
+    ['together with a host', { ...m, sentinels: ['a'], host: 'b' }],
+    ['together with a URI', { ...m, sentinels: ['a'], uri: 'redis://b' }],
+    ['together with a port', { ...m, sentinels: ['a'], port: 1 }],
+    ['together with a discovery key', { ...m, sentinels: 'a', discovery_key: 'k' }],
+    ['when only master_name is set', { master_name: 'm' }, 'no Sentinels'],
+    ['when only sentinel_password is set', { host: 'a', sentinel_password: 'hunter2' }],
+    ['as an empty list', { ...m, sentinels: [] }, 'no Sentinels'],
+    ['as a blank string', { ...m, sentinels: ' ' }, 'no Sentinels'],
+    ['as blank entries alone', { ...m, sentinels: ['', null] }, 'no Sentinels'],
+    ['as a section that is blank', { ...m, sentinels: ['a', { host: '' }] }],
+    ['with an empty entry', { ...m, sentinels: ['a', ''] }],
+    ['with an empty part', { ...m, sentinels: 'a,,b' }],
+    ['as a URI', { ...m, sentinels: ['redis://:hunter2@a'] }],
+    ['with a wrong port', { ...m, sentinels: ['a:0'] }],
+    ['with a wrong port in a section', { ...m, sentinels: [{ host: 'a', port: 0 }] }],
+    ['with a section without a host', { ...m, sentinels: [{ port: 1 }] }],
+    ['with a duplicate', { ...m, sentinels: ['a', 'A:26379'] }],
+    ['with a user and no password', { ...m, sentinels: 'a', sentinel_username: 'u' }],
   ];
-  for (const [title, connection, message] of bad) {
+  for (const [title, connection, cause] of bad) {
     it(`are rejected ${title}`, async () => {
-      const error = await configErrorOf(() => mastersOf({ connection }));
-      expect(error.code).to.equal('BAD_CONNECTION');
-      expect(error.message).to.include(message).and.not.include('hunter2');
+      expectWording(await configMessageOf(() => mastersOf({ connection })), cause);
     });
   }
 
   it('cause a warning if name is set in addition to master_name', () => {
     const group = { sentinels: ['a'], master_name: 'm', name: 'm' };
-    const warned = (key: string): string =>
-      `${key}name is not a known setting and is ignored. Check its spelling, or remove it`;
-    expect(parseConfig(group).warnings).to.deep.equal([warned('')]);
-    expect(parseConfig({ connection: group }).warnings).to.deep.equal([warned('connection.')]);
-    expect(parseConfig({ connection: { host: 'a', name: 'm' } }).warnings).to.deep.equal([
-      'connection.name is not a known setting and is ignored. Check its spelling, or remove it',
-    ]);
+    const sources = [group, { connection: group }, { connection: { host: 'a', name: 'm' } }];
+    expectWording(sources.map((source) => parseConfig(source).warnings.join()));
   });
 
   it('may monitor several masters, but the same master cannot be listed twice', async () => {

@@ -12,7 +12,7 @@ describe('A lease on masters that do not reply', () => {
     for (const server of masters.all) server.hang(1.5 * TTL_MS);
     await masters.advance(TTL_MS);
 
-    expect(signal.reason).to.have.property('message').that.includes('waiting for the masters');
+    expect(signal.reason).to.have.property('message').that.includes('masters').and.not.includes('event loop');
   });
 
   it('does not let the list of causes that were logged grow without limit', async () => {

@@ -1,7 +1,9 @@
 import { expect } from 'chai';
 import { fromSocketError } from '../../../lib/master/connection/socketErrors';
 import { fromErrorReply, isKeySpecific, MasterError, type MasterErrorKind } from '../../../lib/master/errors';
+import { useWording } from '../../support/wording';
 
+const expectWording = useWording(__filename);
 const SHA = 'caeeee01384f6b04384c56d69c27aa65287fb306';
 /** How Redis 6 reports a command that failed inside a script. */
 const redis6 = (error: string): string => `ERR Error running script (call to f_${SHA}): @user_script:3: ${error}`;
@@ -112,71 +114,35 @@ const SOCKETS: readonly (readonly [MasterErrorKind, code: string, message: strin
 const openSsl = (reason: string): string =>
   `80ECEA0B9E7F0000:error:0A00045C:SSL routines:ssl3_read_bytes:${reason}:../deps/openssl/ssl/record/rec_layer_s3.c:1601:SSL alert number 116\n`;
 
-/** TLS errors as Node reports them, each with the message that the library should show. */
-const TLS: readonly (readonly [code: string, message: string, expected: string])[] = [
-  [
-    'ERR_TLS_CERT_ALTNAME_INVALID',
-    "Hostname/IP does not match certificate's altnames",
-    "Hostname/IP does not match certificate's altnames; if this is the right server, set tls.servername to a name in its certificate",
-  ],
-  ...(
-    [
-      ['DEPTH_ZERO_SELF_SIGNED_CERT', 'self-signed certificate'],
-      ['SELF_SIGNED_CERT_IN_CHAIN', 'self-signed certificate in certificate chain'],
-      ['UNABLE_TO_VERIFY_LEAF_SIGNATURE', 'unable to verify the first certificate'],
-      ['UNABLE_TO_GET_ISSUER_CERT_LOCALLY', 'unable to get local issuer certificate'],
-    ] as const
-  ).map(
-    ([code, message]) =>
-      [code, message, `${message}; set tls.ca to the CA that signed the server's certificate`] as const,
-  ),
-  [
-    'ERR_SSL_WRONG_VERSION_NUMBER',
-    openSsl('wrong version number'),
-    'the server answered the TLS handshake in plain text; check that this port has TLS enabled (wrong version number)',
-  ],
-  [
-    'ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED',
-    openSsl('tlsv13 alert certificate required'),
-    'the server requires a client certificate; set tls.cert and tls.key (tlsv13 alert certificate required)',
-  ],
-  [
-    'ERR_SSL_TLSV1_ALERT_UNKNOWN_CA',
-    openSsl('tlsv1 alert unknown ca'),
-    'the server does not trust the issuer of the client certificate; check tls.cert (tlsv1 alert unknown ca)',
-  ],
-  [
-    'ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED',
-    openSsl('ssl/tls alert certificate expired'),
-    'the server rejected the client certificate; check that tls.cert is valid and has not expired (ssl/tls alert certificate expired)',
-  ],
-  [
-    'ERR_SSL_UNSUPPORTED_PROTOCOL',
-    openSsl('unsupported protocol'),
-    "the server and this process have no TLS version in common; check the server's tls-protocols (unsupported protocol)",
-  ],
-  [
-    'ERR_SSL_SSL/TLS_ALERT_HANDSHAKE_FAILURE',
-    openSsl('ssl/tls alert handshake failure'),
-    "the server and this process have no cipher in common; check the server's tls-ciphers (ssl/tls alert handshake failure)",
-  ],
+/** TLS errors as Node reports them, each with the setting or the term that the library's message must name. */
+const TLS: readonly (readonly [code: string, message: string, name: string])[] = [
+  ['ERR_TLS_CERT_ALTNAME_INVALID', "Hostname/IP does not match certificate's altnames", 'tls.servername'],
+  ['DEPTH_ZERO_SELF_SIGNED_CERT', 'self-signed certificate', 'tls.ca'],
+  ['SELF_SIGNED_CERT_IN_CHAIN', 'self-signed certificate in certificate chain', 'tls.ca'],
+  ['UNABLE_TO_VERIFY_LEAF_SIGNATURE', 'unable to verify the first certificate', 'tls.ca'],
+  ['UNABLE_TO_GET_ISSUER_CERT_LOCALLY', 'unable to get local issuer certificate', 'tls.ca'],
+  ['ERR_SSL_WRONG_VERSION_NUMBER', openSsl('wrong version number'), 'TLS'],
+  ['ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED', openSsl('tlsv13 alert certificate required'), 'tls.key'],
+  ['ERR_SSL_TLSV1_ALERT_UNKNOWN_CA', openSsl('tlsv1 alert unknown ca'), 'tls.cert'],
+  ['ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED', openSsl('ssl/tls alert certificate expired'), 'tls.cert'],
+  ['ERR_SSL_UNSUPPORTED_PROTOCOL', openSsl('unsupported protocol'), 'tls-protocols'],
+  ['ERR_SSL_SSL/TLS_ALERT_HANDSHAKE_FAILURE', openSsl('ssl/tls alert handshake failure'), 'tls-ciphers'],
   // The error for a failed write contains OpenSSL's text, but does not have an OpenSSL code.
   ['EPROTO', `write EPROTO ${openSsl('bad record type')}`, 'bad record type'],
 ];
-
-const NO_PASSWORD = 'NOAUTH Authentication required; add the password for this server to the configuration';
 
 describe('MasterError', () => {
   for (const [kind, servers, reply] of REPLIES) {
     it(`has the kind ${kind} for the reply of ${servers}: ${reply.slice(0, 120)}`, () => {
       const error = fromErrorReply('a:6379', Object.assign(new Error(reply), { name: 'ReplyError' }));
-      const message = kind === 'no-password' ? NO_PASSWORD : reply.replace(NOISE, '');
+      const message = reply.replace(NOISE, '');
 
       expect(error.message).not.to.match(/user_script|[0-9a-f]{40}/);
       expect([error.kind, error.address]).to.eql([kind, 'a:6379']);
       // A remedy may follow the server's text, in place of its final period.
       const hasRemedy = error.message.startsWith(`${message.replace(/\.$/, '')}; `);
-      if (!hasRemedy) expect(error.message).to.equal(message);
+      if (kind === 'no-password') expectWording(error.message, kind).to.include('NOAUTH');
+      else if (!hasRemedy) expect(error.message).to.equal(message);
     });
   }
 
@@ -202,11 +168,12 @@ describe('MasterError', () => {
     });
   }
 
-  for (const [code, message, expected] of TLS) {
+  for (const [code, message, name] of TLS) {
     it(`has the kind certificate and a readable message for a socket with ${code}`, () => {
       const error = fromSocketError('a:6379', Object.assign(new Error(message), { code }));
 
-      expect([error.kind, error.message]).to.eql(['certificate', expected]);
+      expect(error.kind).to.equal('certificate');
+      expectWording(error.message, code).to.include(name);
     });
   }
 
@@ -216,29 +183,23 @@ describe('MasterError', () => {
     const alert = new Error('Protocol error, got "\\u0015" as reply type byte. Please report this.');
     const [handshake, unanswered] = ['tls-handshake', 'unanswered'] as const;
 
-    expect(fromSocketError('a', reset, handshake).message).to.include(
-      'during the TLS handshake; check that this port has TLS enabled',
-    );
-    expect(fromSocketError('a', timeout, handshake).message).to.include(
-      'the TLS handshake; check that this port has TLS enabled',
-    );
+    expectWording(fromSocketError('a', reset, handshake).message, 'a reset in the handshake').to.include('TLS');
+    expectWording(fromSocketError('a', timeout, handshake).message, 'a timeout in the handshake').to.include('TLS');
     for (const error of [reset, new Error()]) {
       const { kind, message } = fromSocketError('a', error, unanswered);
       expect(kind).to.equal('unreachable');
       expect(message, 'both possible causes').to.include('TLS').and.to.include('HELLO');
     }
     expect(fromSocketError('a', alert)).to.include({ kind: 'not-redis' });
-    expect(fromSocketError('a', alert).message).to.include('requires TLS');
+    expectWording(fromSocketError('a', alert).message, 'a TLS alert as a reply').to.include('TLS');
     expect(fromSocketError('a', timeout).message).to.equal('connect ETIMEDOUT');
   });
 
   it('has the kind unreachable for a closed connection, whatever the message of ioredis is', () => {
     for (const message of ['Connection is closed.', "Stream isn't writeable and enableOfflineQueue options is false"]) {
-      expect(fromSocketError('a:6379', new Error(message))).to.include({
-        kind: 'unreachable',
-        message: 'the connection was closed',
-        address: 'a:6379',
-      });
+      const error = fromSocketError('a:6379', new Error(message));
+      expect(error).to.include({ kind: 'unreachable', address: 'a:6379' });
+      expectWording(error.message, 'a closed connection');
     }
   });
 
@@ -261,14 +222,14 @@ describe('MasterError', () => {
 });
 
 describe('The remedy for an error reply', () => {
-  for (const [reply, precaution] of [
-    ["READONLY You can't write against a read only replica.", /Sentinels/],
-    ["OOM command not allowed when used memory > 'maxmemory'.", /without flushing/],
-    ['WRONGTYPE Operation against a key holding the wrong kind of value', /key_prefix.*Stop all processes/],
-    ["CROSSSLOT Keys in request don't hash to the same slot", /key_prefix.*Stop all processes/],
+  for (const [reply, name] of [
+    ["READONLY You can't write against a read only replica.", 'Sentinels'],
+    ["OOM command not allowed when used memory > 'maxmemory'.", 'flush'],
+    ['WRONGTYPE Operation against a key holding the wrong kind of value', 'key_prefix'],
+    ["CROSSSLOT Keys in request don't hash to the same slot", 'key_prefix'],
   ] as const) {
     it(`includes the precaution that makes it safe to follow: ${reply}`, () => {
-      expect(fromErrorReply('a:6379', new Error(reply)).message).to.match(precaution);
+      expectWording(fromErrorReply('a:6379', new Error(reply)).message, reply.split(' ')[0]).to.include(name);
     });
   }
 });

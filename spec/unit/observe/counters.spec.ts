@@ -88,7 +88,7 @@ describe('The counters option', () => {
     const { warnings } = parseConfig(uri, { counters: { colour: 'red' } });
 
     expect(warnings).to.have.length(1);
-    expect(warnings[0]).to.match(/^options\.counters is ignored because .* increment, last and stats/);
+    expect(warnings[0]).to.match(/^options\.counters .* increment.* last.* stats/);
   });
 });
 

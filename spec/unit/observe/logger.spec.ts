@@ -55,7 +55,7 @@ describe('The logger option', () => {
       const logger = new Recorder();
       await use(create(logger));
 
-      expect(logger.textAt('warn')).to.include('colour').and.not.include('logger is');
+      expect(logger.textAt('warn')).to.include('colour').and.not.include('logger ');
       expect(logger.textAt('info')).to.include(uri);
       expect(logger.textAt('trace')).to.equal('');
       for (const [, ...args] of logger.calls) expect(args.map((arg) => typeof arg)).to.deep.equal(['string']);

@@ -3,6 +3,9 @@ import { describeMissingPermissions } from '../../../lib/master/connection/permi
 import { fromErrorReply } from '../../../lib/master/errors';
 import { GUARD_KEY } from '../../../lib/storage/constants';
 import { permissionChecks } from '../../../lib/protocol/permissions';
+import { useWording } from '../../support/wording';
+
+const expectWording = useWording(__filename);
 
 /** The errors for a denied command and a denied key, as each generation of servers words them. */
 const DENIALS: readonly (readonly [servers: string, command: string, key: string])[] = [
@@ -34,22 +37,14 @@ describe('The missing permissions of an ACL user', () => {
 
   for (const [servers, command, key] of DENIALS) {
     it(`are reported as ACL rules on ${servers}`, () => {
-      expect(missingAfter(command, ['set', 'time'])).to.equal(
-        'the ACL user lacks +set +time; run this command, followed by ACL SAVE, or by CONFIG REWRITE if there is no ACL file: ACL SETUSER app +set +time',
-      );
-      expect(missingAfter(key, ['get', 'set'])).to.equal(
-        "the ACL user lacks ~app:*; run this command, followed by ACL SAVE, or by CONFIG REWRITE if there is no ACL file: ACL SETUSER app '~app:*'",
-      );
-      expect(missingAfter(key, ['hset'])).to.equal(
-        `the ACL user lacks ~${GUARD_KEY}; run this command, followed by ACL SAVE, or by CONFIG REWRITE if there is no ACL file: ACL SETUSER app '~${GUARD_KEY}'`,
-      );
+      expectWording(missingAfter(command, ['set', 'time']), 'commands').to.match(/ACL SETUSER app \+set \+time$/);
+      expectWording(missingAfter(key, ['get', 'set']), 'keys').to.include("ACL SETUSER app '~app:*'");
+      expectWording(missingAfter(key, ['hset']), 'the guard record').to.include(`ACL SETUSER app '~${GUARD_KEY}'`);
     });
 
     it(`include no key pattern if there is no key prefix, on ${servers}`, () => {
       expect(missingAfter(key, ['get', 'set'], '')).to.equal(null);
-      expect(missingAfter(command, ['set'], '')).to.equal(
-        'the ACL user lacks +set; run this command, followed by ACL SAVE, or by CONFIG REWRITE if there is no ACL file: ACL SETUSER app +set',
-      );
+      expect(missingAfter(command, ['set'], '')).to.match(/^[^~]*ACL SAVE.*CONFIG REWRITE.*ACL SETUSER app \+set$/);
       expect(missingAfter(key, ['hset'], '')).to.include(`~${GUARD_KEY}`);
     });
   }

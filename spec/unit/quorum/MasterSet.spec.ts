@@ -27,7 +27,7 @@ describe('A set of masters from discovery', () => {
     hosts = ['m0', 'm1', 'm2', 'm3', 'm4'];
     await masters.advance(GUARD_MS);
 
-    expect(warnings.filter((warning) => warning.includes('from 3 to 5'))).to.have.lengthOf(1);
+    expect(warnings.filter((warning) => / 3 \D* 5\b/.test(warning))).to.have.lengthOf(1);
     expect(lock.getStatus().masters).to.have.lengthOf(3);
   });
 

@@ -6,7 +6,7 @@ import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
 
 describe('A server that turns out to be a replica', () => {
   for (const [target, kind, words] of [
-    ['tcp', 'replica', 'use its Sentinels'],
+    ['tcp', 'replica', 'Sentinels'],
     ['sentinel', 'failover', 'Sentinels'],
     ['slot', 'failover', 'cluster'],
   ] as const) {

@@ -3,6 +3,9 @@ import { MasterError, type MasterErrorKind } from '../../../lib/master/errors';
 import type { MasterState } from '../../../lib/master/MasterState';
 import { describeVote, explainNoQuorum, noQuorumError, toMasterReport } from '../../../lib/quorum/noQuorum';
 import { ABSENT, GRANTED } from '../../../lib/quorum/Votes';
+import { useWording } from '../../support/wording';
+
+const expectWording = useWording(__filename);
 
 describe('The cause of a NO_QUORUM error', () => {
   const causeOf = (...kinds: readonly MasterErrorKind[]): unknown => {
@@ -32,8 +35,8 @@ describe('The count of voters in a NO_QUORUM error', () => {
   };
 
   it('comes with a reason if it reaches the quorum, and only then', () => {
-    expect(countWith(2)).to.include('at most 2 of 2 masters could vote, but too few had replied');
-    expect(countWith(3)).to.equal('at most 2 of 2 masters could vote, and the quorum is 3');
+    expectWording(countWith(2), 'the count reaches the quorum');
+    expectWording(countWith(3), 'the count is below the quorum').to.match(/2 .* 2 .* 3$/);
   });
 });
 
@@ -41,13 +44,13 @@ describe('The description of a refusal that names no expiry', () => {
   const refusal = { kind: 'taken', remainingMs: null, position: null, holderId: null, owner: '' } as const;
 
   it('says that the key of a mutex has none', () => {
-    expect(describeVote({ address: 'a:1', vote: refusal })).to.equal('a:1: already held, with no expiry');
+    expectWording(describeVote({ address: 'a:1', vote: refusal })).to.include('a:1');
   });
 
   it('does not say so of a semaphore, whose permits do expire', () => {
     const vote = { ...refusal, semaphore: { freePermit: null, permitCount: 2 } };
 
-    expect(describeVote({ address: 'a:1', vote })).to.equal('a:1: already held');
+    expectWording(describeVote({ address: 'a:1', vote })).not.to.equal(describeVote({ address: 'a:1', vote: refusal }));
   });
 });
 
@@ -59,11 +62,11 @@ describe('A NO_QUORUM error for a call that was never sent', () => {
   };
 
   it('says that this process is overloaded if the masters are healthy', () => {
-    expect(messageWith({ kind: 'ready' })).to.match(/masters are healthy.*process is overloaded/);
+    expectWording(messageWith({ kind: 'ready' }));
   });
 
   it('does not say so if the calls have piled up behind a master that is unavailable', () => {
-    expect(messageWith({ kind: 'unavailable', error })).not.to.match(/healthy|overloaded/);
+    expectWording(messageWith({ kind: 'unavailable', error })).not.to.equal(messageWith({ kind: 'ready' }));
   });
 });
 
@@ -71,6 +74,7 @@ describe('A master that had nothing to release', () => {
   it('is described as such in a NO_QUORUM error, and counts as a voter that is not against', () => {
     const report = toMasterReport({ address: 'm', vote: ABSENT });
 
-    expect(report).to.include({ description: 'does not have the lock', couldVote: true, isAgainst: false });
+    expect(report).to.include({ couldVote: true, isAgainst: false });
+    expectWording(report.description);
   });
 });

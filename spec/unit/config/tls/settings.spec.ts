@@ -12,8 +12,10 @@ import { ConfigParams } from '../../../../lib/contract/ConfigParams';
 import { Descriptor } from '../../../../lib/contract/Descriptor';
 import { References } from '../../../../lib/contract/References';
 import { resolveMasters } from '../../../../lib/config/resolveMasters';
-import { configErrorOf } from '../../../support/configErrorOf';
+import { configErrorOf, configMessageOf } from '../../../support/configErrorOf';
+import { useWording } from '../../../support/wording';
 
+const expectWording = useWording(__filename);
 const pem = (what: string, body = 'AAAA'): string => `-----BEGIN ${what}-----\n${body}\n-----END ${what}-----\n`;
 const fileOf = (name: string): string => readFileSync(join(__dirname, '../../../support/certificates', name), 'utf8');
 
@@ -166,16 +168,14 @@ describe('The TLS settings in a configuration', () => {
   });
 
   it('accept any certificate with rejectUnauthorized false, with a warning', async () => {
-    const warningFor = (path: string): string =>
-      `${path} does not verify certificates, so an attacker could impersonate the master and read the password. Remove reject_unauthorized (in a URI, ssl_cert_reqs or skip_verify), and set ${path}.ca (in a URI, ssl_ca_certs) if the certificate is from a private authority`;
     for (const key of ['reject_unauthorized', 'rejectUnauthorized']) {
       const connection = { host: 'a', tls: { [key]: false } };
       expect(await tlsOf(connection)).to.deep.equal({ ...NONE, rejectUnauthorized: false });
-      expect(parseConfig({ connection }).warnings).to.deep.equal([warningFor('connection.tls')]);
+      expectWording(parseConfig({ connection }).warnings).to.include('connection.tls.ca');
       expect(await tlsOf({ host: 'a', tls: { [key]: true } })).to.deep.equal({ ...NONE, rejectUnauthorized: true });
     }
     const { warnings } = parseConfig({ connections: { x: { discovery_key: 'k', ssl: { rejectUnauthorized: 'no' } } } });
-    expect(warnings).to.deep.equal([warningFor('connections.x.ssl')]);
+    expectWording(warnings, 'the same in an ssl section').to.include('connections.x.ssl.ca');
   });
 
   it('accept one PEM bundle for ca, cert and key, and never print the key', async () => {
@@ -185,165 +185,72 @@ describe('The TLS settings in a configuration', () => {
     expect(inspect(masters, { depth: 20, showHidden: true })).not.to.include('PRIVATE KEY');
   });
 
-  const bad: [title: string, connection: Record<string, unknown>, message: string][] = [
-    [
-      'false with a rediss URI',
-      { uri: 'rediss://a', tls: false },
-      "connection.tls is 'false', but must be true. The URI or the protocol of this connection requires TLS",
-    ],
-    ['false with protocol rediss', { host: 'a', protocol: 'rediss', tls: false }, "connection.tls is 'false'"],
-    [
-      'a value other than true and false',
-      { host: 'a', tls: 'maybe' },
-      "connection.tls is 'maybe', but must be true or false",
-    ],
-    [
-      'a private key instead of a boolean',
-      { host: 'a', tls: pem('hunter2') },
-      'connection.tls (value hidden, as it may contain a password) must be true or false',
-    ],
-    [
-      'two settings that disagree',
-      { host: 'a', tls: false, ssl: true },
-      'connection.ssl contradicts connection.tls. Remove one of them',
-    ],
-    [
-      'ssl false with a rediss URI',
-      { uri: 'rediss://a', ssl: false },
-      "connection.ssl is 'false', but must be true. The URI or the protocol of this connection requires TLS",
-    ],
-    [
-      'two sections',
-      { host: 'a', tls: { ca: CA }, ssl: { ca: CA } },
-      'connection.ssl is another name for connection.tls',
-    ],
-    ...(
-      [
-        [{ tls_enabled: true }, 'tls_enabled'],
-        [{ ssl_ca_certs: '/ca' }, 'ssl_ca_certs'],
-        [{ sslmode: 'require' }, 'sslmode'],
-        [{ encryption: 'on' }, 'encryption'],
-        [{ startTLS: true }, 'startTLS'],
-        [{ rejectUnauthorized: true }, 'rejectUnauthorized'],
-        [{ socket: { tls: true } }, 'socket.tls'],
-        [{ tls: false, enableTLSForSentinelMode: true }, 'enableTLSForSentinelMode'],
-      ] as const
-    ).map(([connection, key]): [string, Record<string, unknown>, string] => [
-      `${key}, which is not a setting`,
-      { host: 'a', ...connection },
-      `connection.${key} is a TLS setting that no connection uses. Replace it with connection.tls: true`,
-    ]),
-    [
-      'several keys',
-      { host: 'a', tls: { cert: CERT, key: [KEY, OTHER_KEY] } },
-      'connection.tls.key lists several keys',
-    ],
-    ['a section as ca', { host: 'a', tls: { ca: { pem: 'hunter2' } } }, 'connection.tls.ca is not PEM text'],
-    [
-      'a wrong passphrase',
-      { host: 'a', tls: { cert: CERT, key: ENCRYPTED_KEY, passphrase: 'guess' } },
-      'connection.tls.key contains no usable private key (',
-    ],
-    ['a unix socket', { uri: 'unix:///a', tls: true }, 'connection.tls cannot be used with a Unix socket'],
-    [
-      'a certificate without key',
-      { host: 'a', tls: { cert: pem('CERTIFICATE') } },
-      'connection.tls has only one of cert and key',
-    ],
-    [
-      'a key without certificate',
-      { host: 'a', tls: { key: '-----BEGIN hunter2-----' } },
-      'connection.tls has only one of cert and key',
-    ],
-    [
-      'a key together with a blank cert',
-      { host: 'a', tls: { cert: '', key: KEY } },
-      'connection.tls has only one of cert and key',
-    ],
-    [
-      'a missing ca file',
-      { host: 'a', tls: { ca: '/nowhere/ca' } },
-      'connection.tls.ca is not PEM text, base64-encoded PEM or a readable file (ENOENT)',
-    ],
-    ['a missing cert file', { host: 'a', tls: { cert: '/nowhere', key: KEY } }, 'connection.tls.cert is not PEM text'],
-    [
-      'a missing key file',
-      { host: 'a', tls: { cert: pem('CERTIFICATE'), key: 'hunter2' } },
-      'connection.tls.key is not PEM text',
-    ],
-    [
-      'a folder',
-      { host: 'a', tls: { ca: tmpdir() } },
-      'connection.tls.ca is not PEM text, base64-encoded PEM or a readable file (EISDIR)',
-    ],
-    [
-      'a key as ca',
-      { host: 'a', tls: { ca: pem('PRIVATE KEY') } },
-      'connection.tls.ca contains no valid certificate (',
-    ],
-    [
-      'a certificate as key',
-      { host: 'a', tls: { cert: CERT, key: CERT } },
-      'connection.tls.key contains no usable private key (',
-    ],
-    [
-      'a ca with invalid content between its PEM markers',
-      { host: 'a', tls: { ca: pem('CERTIFICATE') } },
-      'connection.tls.ca contains no valid certificate (',
-    ],
+  const bad: [title: string, connection: Record<string, unknown>, cause?: string][] = [
+    ['false with a rediss URI', { uri: 'rediss://a', tls: false }],
+    ['false with protocol rediss', { host: 'a', protocol: 'rediss', tls: false }],
+    ['a value other than true and false', { host: 'a', tls: 'maybe' }],
+    ['a private key instead of a boolean', { host: 'a', tls: pem('hunter2') }],
+    ['two settings that disagree', { host: 'a', tls: false, ssl: true }],
+    ['ssl false with a rediss URI', { uri: 'rediss://a', ssl: false }],
+    ['two sections', { host: 'a', tls: { ca: CA }, ssl: { ca: CA } }],
+    ['several keys', { host: 'a', tls: { cert: CERT, key: [KEY, OTHER_KEY] } }],
+    ['a section as ca', { host: 'a', tls: { ca: { pem: 'hunter2' } } }],
+    ['a wrong passphrase', { host: 'a', tls: { cert: CERT, key: ENCRYPTED_KEY, passphrase: 'guess' } }, 'bad key'],
+    ['a unix socket', { uri: 'unix:///a', tls: true }],
+    ['a certificate without key', { host: 'a', tls: { cert: pem('CERTIFICATE') } }, 'half a pair'],
+    ['a key without certificate', { host: 'a', tls: { key: '-----BEGIN hunter2-----' } }, 'half a pair'],
+    ['a key together with a blank cert', { host: 'a', tls: { cert: '', key: KEY } }, 'half a pair'],
+    ['a missing ca file', { host: 'a', tls: { ca: '/nowhere/ca' } }],
+    ['a missing cert file', { host: 'a', tls: { cert: '/nowhere', key: KEY } }],
+    ['a missing key file', { host: 'a', tls: { cert: pem('CERTIFICATE'), key: 'hunter2' } }],
+    ['a folder', { host: 'a', tls: { ca: tmpdir() } }],
+    ['a key as ca', { host: 'a', tls: { ca: pem('PRIVATE KEY') } }, 'bad ca'],
+    ['a certificate as key', { host: 'a', tls: { cert: CERT, key: CERT } }, 'bad key'],
+    ['a ca with invalid content between its PEM markers', { host: 'a', tls: { ca: pem('CERTIFICATE') } }, 'bad ca'],
     [
       'a cert with invalid content between its PEM markers',
       { host: 'a', tls: { cert: pem('CERTIFICATE', 'hunter2 in no base64!'), key: KEY } },
-      'connection.tls.cert contains no valid certificate (',
     ],
     [
       'a key with invalid content between its PEM markers',
       { host: 'a', tls: { cert: CERT, key: pem('PRIVATE KEY', 'hunter2A') } },
-      'connection.tls.key contains no usable private key (',
     ],
-    [
-      'an encrypted key without a passphrase',
-      { host: 'a', tls: { cert: CERT, key: ENCRYPTED_KEY } },
-      'connection.tls.key contains no usable private key (',
-    ],
-    [
-      'an encrypted SEC1 key without a passphrase',
-      { host: 'a', tls: { cert: CERT, key: ENCRYPTED_SEC1_KEY } },
-      'connection.tls.key contains no usable private key (',
-    ],
-    [
-      'the key of another certificate',
-      { host: 'a', tls: { cert: CERT, key: OTHER_KEY } },
-      'connection.tls has a cert and a key that do not match',
-    ],
+    ['an encrypted key without a passphrase', { host: 'a', tls: { cert: CERT, key: ENCRYPTED_KEY } }, 'bad key'],
+    ['an encrypted SEC1 key without a passphrase', { host: 'a', tls: { cert: CERT, key: ENCRYPTED_SEC1_KEY } }],
+    ['the key of another certificate', { host: 'a', tls: { cert: CERT, key: OTHER_KEY } }, 'mismatch'],
     // OpenSSL would ignore a key of another type until a master requires a certificate.
-    [
-      "a key whose type differs from the certificate's",
-      { host: 'a', tls: { cert: CERT, key: RSA_KEY } },
-      'connection.tls has a cert and a key that do not match',
-    ],
-    [
-      'a certificate that is too weak for OpenSSL',
-      { host: 'a', tls: { cert: WEAK_CERT, key: WEAK_KEY } },
-      'connection.tls was rejected by OpenSSL (',
-    ],
-    [
-      'a file without PEM',
-      { host: 'a', tls: { ca: __filename.replace('tls.spec', 'configErrorOf') } },
-      'connection.tls.ca contains no valid certificate (',
-    ],
+    ["a key whose type differs from the certificate's", { host: 'a', tls: { cert: CERT, key: RSA_KEY } }],
+    ['a certificate that is too weak for OpenSSL', { host: 'a', tls: { cert: WEAK_CERT, key: WEAK_KEY } }],
+    ['a file without PEM', { host: 'a', tls: { ca: __filename.replace('tls.spec', 'configErrorOf') } }, 'bad ca'],
   ];
-  for (const [title, connection, message] of bad) {
+  for (const [title, connection, cause] of bad) {
     it(`are rejected with ${title}`, async () => {
       const error = await configErrorOf(() => tlsOf(connection));
       expect(error.code).to.equal('BAD_CONNECTION');
-      expect(error.message).to.include(message);
-      expect(error.message).not.to.include('hunter2');
+      expect(error.message).to.include(error.details.getAsString('key')).and.not.include('hunter2');
+      // OpenSSL's reasons differ between versions of Node.
+      expectWording(error.message.replace(/\([a-z][^),]*\)/, '(REASON)'), cause);
       for (const key of [KEY, OTHER_KEY, ENCRYPTED_KEY, RSA_KEY]) {
         for (const line of key.split('\n').filter((text) => text !== '')) {
           expect(inspect(error, { depth: 20, showHidden: true })).not.to.include(line);
         }
       }
+    });
+  }
+
+  for (const [settings, key] of [
+    [{ tls_enabled: true }, 'tls_enabled'],
+    [{ ssl_ca_certs: '/ca' }, 'ssl_ca_certs'],
+    [{ sslmode: 'require' }, 'sslmode'],
+    [{ encryption: 'on' }, 'encryption'],
+    [{ startTLS: true }, 'startTLS'],
+    [{ rejectUnauthorized: true }, 'rejectUnauthorized'],
+    [{ socket: { tls: true } }, 'socket.tls'],
+    [{ tls: false, enableTLSForSentinelMode: true }, 'enableTLSForSentinelMode'],
+  ] as const) {
+    it(`are rejected with ${key}, which is not a setting`, async () => {
+      const message = await configMessageOf(() => tlsOf({ host: 'a', ...settings }));
+      expectWording(message.replace(key, 'KEY'), 'not a setting').to.match(/KEY.*connection\.tls: true/);
     });
   }
 
@@ -362,11 +269,8 @@ describe('The TLS settings in a configuration', () => {
   ];
   for (const [source, key, replacement] of misplaced) {
     it(`are rejected as ${key}, which no connection reads`, async () => {
-      const error = await configErrorOf(() => parseConfig(source));
-      expect(error.code).to.equal('BAD_CONNECTION');
-      expect(error.message).to.equal(
-        `${key} is a TLS setting that no connection uses. Replace it with ${replacement} (repeat it in every connection)`,
-      );
+      const message = await configMessageOf(() => parseConfig(source));
+      expectWording(message.replace(replacement, 'NEW').replace(key, 'OLD'), 'misplaced').to.match(/OLD.*NEW/);
     });
   }
 
@@ -397,13 +301,9 @@ describe('The TLS settings in a configuration', () => {
         }),
       );
     expect((await resolve({ host: 'a', ssl: true }, {}))[0]?.tls).to.deep.include(NONE);
-    expect((await configErrorOf(() => resolve({ host: 'a', sslmode: 'require' }, {}))).message).to.include(
-      'sslmode is a TLS setting',
-    );
+    expectWording(await configMessageOf(() => resolve({ host: 'a', sslmode: 'require' }, {})), 'from discovery');
     const unverified = { host: 'a', tls: { rejectUnauthorized: false } };
-    expect((await configErrorOf(() => resolve(unverified, {}))).message).to.include(
-      'set reject_unauthorized in the configuration',
-    );
+    expectWording(await configMessageOf(() => resolve(unverified, {}))).to.include('reject_unauthorized');
     const own = { tls: { reject_unauthorized: false } };
     expect((await resolve(unverified, own))[0]?.tls?.rejectUnauthorized).to.equal(false);
   });

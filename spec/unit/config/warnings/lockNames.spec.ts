@@ -2,6 +2,9 @@ import { expect } from 'chai';
 import { parseConfig } from '../../../../lib/config/LockConfig';
 import { parseFile } from '../parseFile';
 import { configErrorOf } from '../../../support/configErrorOf';
+import { useWording } from '../../../support/wording';
+
+const expectWording = useWording(__filename);
 
 describe('A mistyped setting that would name another lock', () => {
   const sections: [config: object, key: string, code: string][] = [
@@ -33,8 +36,7 @@ describe('A mistyped setting that would name another lock', () => {
   for (const [config, key] of emptySections) {
     it(`causes a warning in ${JSON.stringify(config)}`, () => {
       const { warnings } = parseConfig(config);
-      expect(warnings).to.have.length(1);
-      expect(warnings[0]).to.include(`${key} is an empty section or list`).and.include('Stop all processes');
+      expectWording(warnings.join().replace(key, 'KEY'), 'an empty section').to.include('KEY');
     });
   }
 
@@ -53,7 +55,7 @@ describe('A mistyped setting that would name another lock', () => {
     '\n// Shared\n{ "host": "a", "db": 2 }',
   ]) {
     it(`is rejected as a comment in ${JSON.stringify(text)}`, () => {
-      expect(() => parseFile(text)).to.throw(/comment on line 2/);
+      expect(() => parseFile(text)).to.throw(/comment.* line 2/);
     });
   }
 

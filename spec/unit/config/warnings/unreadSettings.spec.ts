@@ -1,7 +1,10 @@
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { parseConfig } from '../../../../lib/config/LockConfig';
-import { configErrorOf } from '../../../support/configErrorOf';
+import { configErrorOf, configMessageOf } from '../../../support/configErrorOf';
+import { useWording } from '../../../support/wording';
+
+const expectWording = useWording(__filename);
 
 type Settings = Readonly<Record<string, unknown>>;
 
@@ -11,7 +14,7 @@ const titleOf = (settings: Settings): string =>
   JSON.stringify(settings, (_, value: unknown) => (value === client ? 'a client' : value));
 
 describe('A setting that nothing reads', () => {
-  const IN_DATABASE = 'in database 1 of a:6379';
+  const IN_DATABASE = 'a:6379/1';
   const places: readonly (readonly [settings: Settings, key: string, place: string])[] = [
     [{ connection, options: { db_num: 2 } }, 'options.db_num', IN_DATABASE],
     [{ connection, options: { dbIndex: 2 } }, 'options.dbIndex', IN_DATABASE],
@@ -24,20 +27,21 @@ describe('A setting that nothing reads', () => {
     [{ connection, db: 1 }, 'db', IN_DATABASE],
     [{ connection, database: 'orders' }, 'database', IN_DATABASE],
     [{ connection, db: { host: 'pg' } }, 'db.host', IN_DATABASE],
-    [{ connection: 'redis://a:7000', options: { port: 6379 } }, 'options.port', 'in database 0 of a:7000'],
+    [{ connection: 'redis://a:7000', options: { port: 6379 } }, 'options.port', 'a:7000/0'],
     [{ connection, credential: { password: 'p', port: 7000 } }, 'credential.port', IN_DATABASE],
     [{ connection: { uri: connection, port: 7000 } }, 'connection.port', IN_DATABASE],
     [{ connection: { uri: connection, prot: 7000 } }, 'connection.prot', IN_DATABASE],
     [{ connection: { uri: connection, 'host:hunter2': null } }, 'connection.host', IN_DATABASE],
-    [{ connection: 'redis://a:7000', options: { port: 7000 } }, 'options.port', 'in database 0 of a:7000'],
-    [{ connection: client, host: 'b' }, 'host', 'in database 1 of the client in connection'],
-    [{ connection: 'redis-cluster://a', nodes: 'b' }, 'nodes', 'in the cluster'],
-    [{ connection: { discovery_key: 'k' }, db: 2 }, 'db', 'on the servers that discovery lists for connection'],
+    [{ connection: 'redis://a:7000', options: { port: 7000 } }, 'options.port', 'a:7000/0'],
+    [{ connection: client, host: 'b' }, 'host', 'a client'],
+    [{ connection: 'redis-cluster://a', nodes: 'b' }, 'nodes', 'a cluster'],
+    [{ connection: { discovery_key: 'k' }, db: 2 }, 'db', 'discovery'],
   ];
   for (const [settings, key, place] of places) {
     it(`causes a warning that says where the locks are in ${titleOf(settings)}`, () => {
       const [warning = '', ...others] = parseConfig(settings).warnings;
-      expect([warning.split(' ')[0], warning.split(' The locks are ')[1], others]).to.deep.equal([key, place, []]);
+      expect([warning.split(' ')[0], others]).to.deep.equal([key, []]);
+      expectWording(warning.split(/[.?] /).at(-1), `the last sentence for ${place}`);
       expect(warning).not.to.include('hunter2');
     });
   }
@@ -68,7 +72,7 @@ describe('A setting that nothing reads', () => {
     it(`causes a warning that names no place in ${titleOf(settings)}`, () => {
       const { warnings } = parseConfig(settings);
       expect(warnings).to.have.length(1);
-      expect(warnings[0]).not.to.match(/The locks are|hunter2/);
+      expect(warnings[0]).not.to.match(/a:6379| 1 |hunter2/);
     });
   }
 
@@ -82,32 +86,28 @@ describe('A setting that nothing reads', () => {
   ];
   for (const settings of askingForTls) {
     it(`is rejected because it asks for TLS in ${titleOf(settings)}`, async () => {
-      const { code, message } = await configErrorOf(() => parseConfig(settings));
-      expect(code).to.equal('BAD_CONNECTION');
-      expect(message).to.include('is a TLS setting');
+      expect(await configMessageOf(() => parseConfig(settings))).to.include(' TLS ');
     });
   }
 
-  const moving: readonly (readonly [settings: Settings, key: string, remedy: string])[] = [
-    [{ connection, db: 2 }, 'db', 'put it in the URI of connection'],
-    [{ connection: { host: 'a' }, database: '2' }, 'database', 'use connection.db'],
-    [{ connections: 'redis://a/2,redis://b', db: 2 }, 'db', 'put it in the URI of connections.1'],
-    [{ connection, credential: { password: 'p', db: 2 } }, 'credential.db', 'put it in the URI'],
-    [{ connections: [client], 'connections.0.db': 2 }, 'connections.0.db', 'set it on the client'],
-    [{ connection, 'db:2': null }, 'db', 'separate them'],
-    [{ connection, options: { port: 7000 } }, 'options.port', 'put it in the URI'],
-    [{ connection, options: { keyPrefix: 'app:' } }, 'options.keyPrefix', 'use options.key_prefix'],
-    [{ connection: client, prefix: 'app:' }, 'prefix', 'use options.key_prefix'],
-    [{ connection, options: { key_prefix: { billing: null } } }, 'options.key_prefix', 'put quotes'],
-    [{ connection, options: 'key_prefix:billing' }, 'options.key_prefix', 'separate them'],
+  const moving: readonly (readonly [settings: Settings, key: string])[] = [
+    [{ connection, db: 2 }, 'db'],
+    [{ connection: { host: 'a' }, database: '2' }, 'database'],
+    [{ connections: 'redis://a/2,redis://b', db: 2 }, 'db'],
+    [{ connection, credential: { password: 'p', db: 2 } }, 'credential.db'],
+    [{ connections: [client], 'connections.0.db': 2 }, 'connections.0.db'],
+    [{ connection, 'db:2': null }, 'db'],
+    [{ connection, options: { port: 7000 } }, 'options.port'],
+    [{ connection, options: { keyPrefix: 'app:' } }, 'options.keyPrefix'],
+    [{ connection: client, prefix: 'app:' }, 'prefix'],
+    [{ connection, options: { key_prefix: { billing: null } } }, 'options.key_prefix'],
+    [{ connection, options: 'key_prefix:billing' }, 'options.key_prefix'],
   ];
-  for (const [settings, key, remedy] of moving) {
+  for (const [settings, key] of moving) {
     it(`is rejected, first with the advice to remove it, in ${titleOf(settings)}`, async () => {
       const { details, message } = await configErrorOf(() => parseConfig(settings));
       expect(details.get('key')).to.equal(key);
-      expect(message)
-        .to.match(new RegExp(`remove it.*${remedy}`))
-        .and.not.include('hunter2');
+      expectWording(message, titleOf(settings)).to.include(key).and.not.include('hunter2');
     });
   }
 });

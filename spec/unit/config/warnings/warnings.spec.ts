@@ -1,11 +1,13 @@
 import { expect } from 'chai';
 import { parseConfig } from '../../../../lib/config/LockConfig';
-import { OPTION_KEYS } from '../../../../lib/config/LockOptions';
 import type { ConfigSource } from '../../../../lib/contract/ConfigParams';
 import { configErrorOf } from '../../../support/configErrorOf';
+import { useWording } from '../../../support/wording';
+
+const expectWording = useWording(__filename);
 
 describe('The warnings about a configuration', () => {
-  const cases: [title: string, source: ConfigSource, warnings: string[]][] = [
+  const cases: [title: string, source: ConfigSource, keys: string[]][] = [
     [
       'nothing for a correct configuration',
       { host: 'a', options: { ttl: 10 }, credential: { password: 'p' }, descriptor: 'x' },
@@ -29,19 +31,12 @@ describe('The warnings about a configuration', () => {
     [
       'unknown options, with a suggestion or the list of all options',
       { options: { retryTimeout: 5, speed: 'hunter2', 'node-timeout': 1, nested: { ttl: 3 } } },
-      [
-        'options.retryTimeout is not a known setting and is ignored: did you mean `options.retry_timeout`?',
-        `options.speed is not a known setting and is ignored. The options are ${OPTION_KEYS.join(', ')}, logger, counters`,
-        'options.node-timeout is not a known setting and is ignored: did you mean `options.node_timeout`?',
-        `options.nested.ttl is not a known setting and is ignored. The options are ${OPTION_KEYS.join(', ')}, logger, counters`,
-      ],
+      ['options.retryTimeout', 'options.speed', 'options.node-timeout', 'options.nested.ttl'],
     ],
     [
       'a timeout among the options, with the place where it belongs',
       { options: { timeout: 5_000 } },
-      [
-        'options.timeout is ignored. The time to wait for a lock belongs in mutex(), as in lock.mutex(key, { timeout: 5000 }), and the time to connect in options.connect_timeout',
-      ],
+      ['options.timeout'],
     ],
     [
       'unknown sections, with a suggestion',
@@ -54,11 +49,7 @@ describe('The warnings about a configuration', () => {
         descriptor: 'x',
         type: 'y',
       },
-      [
-        'conections is not a known setting and is ignored: did you mean `connections`?',
-        'Options is not a known setting and is ignored: did you mean `options`?',
-        'retries is not a known setting and is ignored: did you mean `options.retries`?',
-      ],
+      ['conections', 'Options', 'retries'],
     ],
     [
       'connection together with connections',
@@ -68,44 +59,32 @@ describe('The warnings about a configuration', () => {
         credential: { password: 'p' },
         credentials: { b: { password: 'p' } },
       },
-      [
-        'connection is ignored because connections is set. Remove connection',
-        'credential is ignored because credentials is set. Remove credential',
-      ],
+      ['connection', 'credential'],
     ],
     [
       'connection and connections when both are strings',
       { connection: 'redis://:hunter2@a', connections: 'redis://:hunter2@b' },
-      ['connection is ignored because connections is set. Remove connection'],
+      ['connection'],
     ],
     [
       'unknown keys of connections',
       { connections: { a: { host: 'a', token: 'hunter2', tls: { check: 'no' } }, b: { host: 'b', proto: 1 } } },
-      [
-        'connections.a.token is not a known setting and is ignored. Check its spelling, or remove it',
-        'connections.a.tls.check is not a known setting and is ignored. Check its spelling, or remove it',
-        'connections.b.proto is not a known setting and is ignored: did you mean `connections.b.port`? The locks are in database 0 of b:6379',
-      ],
+      ['connections.a.token', 'connections.a.tls.check', 'connections.b.proto'],
     ],
     [
       'unknown keys of credentials',
       { host: 'a', credential: { password: 'p', access_key: 'hunter2' } },
-      ['credential.access_key is not a known setting and is ignored. Check its spelling, or remove it'],
+      ['credential.access_key'],
     ],
     [
       'an address at the top level that repeats that of the connection',
       { host: 'a', port: 1, connection: { host: 'a', port: 1 } },
-      [
-        'host at the top level is ignored because the connections have their own sections. The locks are in database 0 of a:1',
-        'port at the top level is ignored because the connections have their own sections. The locks are in database 0 of a:1',
-      ],
+      ['host', 'port'],
     ],
     [
       'a database at the top level that repeats that of the connections',
       { db: 3, connections: ['redis://a/3', 'redis://b/3'] },
-      [
-        'db at the top level is ignored because the connections have their own sections. The locks are in database 3 of a:6379, and in database 3 of b:6379',
-      ],
+      ['db'],
     ],
     [
       'an address together with a URI',
@@ -115,11 +94,7 @@ describe('The warnings about a configuration', () => {
           { url: 'redis://c', ip: 'd' },
         ],
       },
-      [
-        'connections.0.host is ignored because the connection has a URI. The locks are in database 0 of a:6379',
-        'connections.0.port is ignored because the connection has a URI. The locks are in database 0 of a:6379',
-        'connections.1.ip is ignored because the connection has a URI. The locks are in database 0 of c:6379',
-      ],
+      ['connections.0.host', 'connections.0.port', 'connections.1.ip'],
     ],
     [
       'a database that the URI overrides',
@@ -130,17 +105,17 @@ describe('The warnings about a configuration', () => {
           { uri: 'redis://c', db: 2 },
         ],
       },
-      ['connections.0.db is ignored because the connection has a URI. The locks are in database 1 of a:6379'],
+      ['connections.0.db'],
     ],
     [
       'a named credential that matches no connection',
       { connections: { a: { host: 'a' } }, credentials: { a: { password: 'p' }, b: { password: 'p' } } },
-      ['credentials.b is ignored because no connection has the same name. Rename or remove it'],
+      ['credentials.b'],
     ],
     [
       'an unmatched credential when the connection is at the top level',
       { host: 'a', credentials: { connection: { password: 'p' }, b: { password: 'p' } } },
-      ['credentials.b is ignored because no connection has the same name. Rename or remove it'],
+      ['credentials.b'],
     ],
     ['nothing for a single credential with any name', { host: 'a', credentials: { b: { password: 'p' } } }, []],
   ];
@@ -155,23 +130,23 @@ describe('The warnings about a configuration', () => {
   ];
   for (const [written, meant] of misspelt) {
     it(`suggest ${meant ?? 'nothing'} for ${written}`, () => {
-      const hint = meant === null ? '. Check its spelling, or remove it' : `: did you mean \`connections.a.${meant}\`?`;
-      expect(parseConfig({ connections: { a: { host: 'a', [written]: '1', tls: false } } }).warnings).to.deep.equal([
-        `connections.a.${written} is not a known setting and is ignored${hint}`,
-      ]);
+      const { warnings } = parseConfig({ connections: { a: { host: 'a', [written]: '1', tls: false } } });
+      const text = warnings.join().replace(`.${written} `, '.WRITTEN ').replace(`.${meant}\``, '.MEANT`');
+      expectWording(text, meant === null ? 'unknown' : 'misspelt').to.match(meant === null ? /WRITTEN/ : /MEANT/);
     });
   }
 
   it('suggest the section of a misplaced option first', () => {
     const { warnings } = parseConfig({ host: 'a', ttl: 5, retryCount: 1 });
-    expect(warnings).to.deep.equal([
-      'ttl is not a known setting and is ignored: did you mean `options.ttl`?',
-      'retryCount is not a known setting and is ignored: did you mean `options.retryCount`?',
-    ]);
+    expectWording(warnings).to.include('options.ttl').and.include('options.retryCount');
   });
 
-  for (const [title, source, warnings] of cases) {
-    it(`report ${title}`, () => expect(parseConfig(source).warnings).to.deep.equal(warnings));
+  for (const [title, source, keys] of cases) {
+    it(`report ${title}`, () => {
+      const { warnings } = parseConfig(source);
+      expect(warnings.map((warning) => warning.split(' ')[0])).to.deep.equal(keys);
+      if (keys.length > 0) expectWording(warnings).not.to.include('hunter2');
+    });
   }
 
   const safetySettings: [source: ConfigSource, key: string, correctKey: string, code: string][] = [
@@ -187,7 +162,7 @@ describe('The warnings about a configuration', () => {
     it(`give way to an error for ${key}, because ignoring it could break mutual exclusion`, async () => {
       const error = await configErrorOf(() => parseConfig(source));
       expect([error.code, error.details.get('key')]).to.deep.equal([code, key]);
-      expect(error.message.split(' ').slice(-2)).to.deep.equal(['use', correctKey]);
+      expect(error.message.split(' ').at(-1)).to.equal(correctKey);
     });
   }
 

@@ -7,6 +7,9 @@ import { Connection } from '../../../../lib/master/connection/Connection';
 import type { MasterError } from '../../../../lib/master/errors';
 import { endpointAt } from '../../../support/endpointAt';
 import { passiveOwner } from '../../../features/connections/passiveOwner';
+import { useWording } from '../../../support/wording';
+
+const expectWording = useWording(__filename);
 
 describe('Connection', () => {
   it('reports a server that does not complete the TLS handshake in time', async () => {
@@ -28,6 +31,6 @@ describe('Connection', () => {
     server.close();
 
     expect(failure.kind).to.equal('unreachable');
-    expect(failure.message).to.match(/did not answer the TLS handshake/);
+    expectWording(failure.message).to.include('TLS');
   });
 });

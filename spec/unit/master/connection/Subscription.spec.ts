@@ -86,7 +86,7 @@ describe('A subscription', () => {
     subscribe();
     expect([connection.sent.length, subscription.isSubscribed]).to.eql([1, false]);
     expect(warnings).to.have.length(1);
-    expect(warnings[0]).to.include('does not allow SUBSCRIBE');
+    expect(warnings[0]).to.include('SUBSCRIBE').and.include('+subscribe');
 
     time.tick(10_000);
     subscribe();

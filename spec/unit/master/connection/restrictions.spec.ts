@@ -5,7 +5,9 @@ import { checkUnadapted, findRestrictions } from '../../../../lib/master/connect
 import { ScriptCache } from '../../../../lib/master/connection/ScriptCache';
 import { ScriptAdapter } from '../../../../lib/master/ScriptAdapter';
 import { parseServerInfo } from '../../../../lib/master/ServerInfo';
+import { useWording } from '../../../support/wording';
 
+const expectWording = useWording(__filename);
 const NEEDS = { keyPrefix: '', usesGuard: false, hasProof: false, isNotifying: false };
 const UNRESTRICTED = { isSharded: false, guard: false, channel: false, clock: false };
 
@@ -38,7 +40,8 @@ describe('A server that restricts scripts', () => {
       checkUnadapted(connectionWith(), { ...UNRESTRICTED, isSharded: true }, { ...NEEDS, hasProof }),
     );
 
-    expect(warnings.map((warning) => warning?.includes('most locks'))).to.eql([true, false]);
+    expectWording(warnings.map(String));
+    expect(warnings[0]).not.to.equal(warnings[1]);
   });
 
   it('is said to break read locks only if scripts cannot read its clock', () => {

@@ -112,7 +112,7 @@ describe('TopologyWatcher with Sentinels', () => {
     const target: SentinelGroup = { kind: 'sentinel', masterName: 'm', sentinels: addresses };
     const endpoint: MasterEndpoint = { ...endpointAt(0), address: 'm@s', target };
     const watcher = new TopologyWatcher(endpoint, timeoutMs, ({ message }) =>
-      onMoved(/ a new master at (.*);/.exec(message)?.[1] ?? ''),
+      onMoved(/\S+:\d+/.exec(message)?.[0] ?? ''),
     );
     watchers.push(watcher);
     return watcher;

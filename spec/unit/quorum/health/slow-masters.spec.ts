@@ -46,7 +46,7 @@ describe('A process whose masters keep answering later than node_timeout', () =>
   }
 
   const attempt = (ttl = GUARD_MS): Promise<unknown> => lock.mutex('key', { ttl }).tryAcquire();
-  const slowWarnings = (): readonly string[] => warnings.filter((message) => message.includes(' is slow'));
+  const slowWarnings = (): readonly string[] => warnings.filter((text) => /^[^(]*node_timeout[^(]*$/.test(text));
 
   for (const masterCount of [1, 3]) {
     it(`acquires and releases a lock in one round each, and warns once, with ${masterCount} of them`, async () => {

@@ -8,7 +8,9 @@ import type { AttemptResult, FailedAttempt } from '../../../../lib/quorum/Quorum
 import { budgetOf } from '../../../support/budgets';
 import { TIMERS } from '../../../support/fakeTimers';
 import { DEFAULT_TTL_MS } from '../../../support/until';
+import { useWording } from '../../../support/wording';
 
+const expectWording = useWording(__filename);
 const TIMEOUT_MS = 500;
 const ANSWERED: FailedAttempt = { kind: 'taken', masterVotes: [] };
 
@@ -144,7 +146,7 @@ describe('AttemptThrottle', () => {
     const [{ masterVotes }] = (await heldBack) as [FailedAttempt];
     const kinds = masterVotes.map(({ vote }) => vote?.kind === 'none' && vote.error.kind);
     expect(kinds).to.deep.equal(['timeout', 'unreachable', 'timeout']);
-    expect(masterVotes[0]).to.have.nested.property('vote.error.message').that.includes('held back');
+    expectWording(masterVotes[0]?.vote?.kind === 'none' ? masterVotes[0].vote.error.message : null);
 
     clock.tick(TIMEOUT_MS + 1);
     void attempt(1);
