@@ -20,7 +20,8 @@ describe('A process whose attempts keep timing out', () => {
       // A call's last attempt is held back only if a round has failed during the call. A single attempt is always made.
       const calls = [lock.mutex('retried').acquire(), lock.mutex('single').tryAcquire()];
       [error] = await Promise.all(calls.map(rejectionOf));
-      return (error as Error).message.includes('held back');
+      // Unlike a real timeout, an attempt that was held back has no duration to report.
+      return /timeout \(\D*\)/.test((error as Error).message);
     }, 'an attempt is held back');
     await master.resume();
 

@@ -23,7 +23,7 @@ describe('A guard record written by a newer version of this library', function (
     const opening = locks.open({ connections: addressesOf(servers) });
     const { details } = await thrownBy(opening, ConnectionException, 'NO_QUORUM');
 
-    expect(details.getAsString('masters')).to.include('is used by a newer version of this library');
+    expect(details.getAsString('masters')).to.include('newer-version');
     expect(await records()).to.deep.equal(before);
   });
 
@@ -33,7 +33,7 @@ describe('A guard record written by a newer version of this library', function (
     await until(() => !statesOf(lock).includes('ready'), 'no master votes');
 
     const { message } = await thrownBy(lock.tryAcquireLock('123', 'key', 1_000), ConnectionException, 'NO_QUORUM');
-    expect(message).to.include('is used by a newer version of this library');
+    expect(message).to.include('newer-version');
   });
 });
 

@@ -20,8 +20,8 @@ describe('Arguments in the order that the redlock package uses', () => {
     ['acquireLock(null, key, ttl, timeout)', () => lock.acquireLock(untyped(['a']), untyped(1000), untyped(undefined))],
     ['acquireLock(null, key, ttl, timeout)', () => lock.acquireLock('a', untyped(1000), untyped(undefined))],
     ['acquireLease(null, keys, ttl)', () => lock.acquire(untyped(['a']), untyped(1000))],
-    ['acquireLease() for several keys', () => lock.acquireLock(untyped(['a', 'b']), untyped(1000), untyped(undefined))],
-    ['acquireLease() for several keys', () => lock.acquireLock(null, untyped(['a', 'b']), 1000)],
+    ['acquireLease()', () => lock.acquireLock(untyped(['a', 'b']), untyped(1000), untyped(undefined))],
+    ['acquireLease()', () => lock.acquireLock(null, untyped(['a', 'b']), 1000)],
     ['tryAcquireLock(null, key, ttl)', () => lock.tryAcquireLock(untyped(['a']), untyped(1000), untyped({}))],
     ['releaseLock(null, key)', () => lock.releaseLock(untyped(['a']), untyped(undefined))],
     ['acquireLease(null, keys, ttl)', () => lock.acquireLease(untyped(['a']), untyped(1000), untyped(undefined))],
@@ -66,8 +66,8 @@ describe('Arguments in the order that the redlock package uses', () => {
         );
 
         expect(message)
-          .to.include('must be a string')
-          .and.not.match(/context|write/);
+          .to.include('string')
+          .and.not.match(/context|\(null, /);
       }
     }
   });
@@ -82,9 +82,7 @@ describe('Arguments in the order that the redlock package uses', () => {
     ]) {
       const { message } = await thrownBy(call(), BadRequestException, 'BAD_KEY');
 
-      expect(message).to.match(
-        /must be a string( or an array of strings)?, but is the number 17\. If .* context.* write \w+\(null, keys?\b/,
-      );
+      expect(message).to.match(/string.* 17\b.* context.* \w+\(null, keys?\b/);
     }
   });
 
@@ -95,7 +93,7 @@ describe('Arguments in the order that the redlock package uses', () => {
     ]) {
       const { message } = await thrownBy(incomplete, ConfigException, 'BAD_OPTION');
 
-      expect(message).to.match(/^withLock\(\) takes a TTL, .* and then a function: /);
+      expect(message).to.match(/^withLock\(\) .*TTL.* function/);
       expect(message).to.include('withLock(context, keys, ttl, options, work)');
     }
   });
@@ -125,7 +123,7 @@ describe('A TTL below one second', () => {
     // With a longer node_timeout, every one of these TTLs would cause the warning about that option instead.
     const lock = await locks.open({ connections: addressesOf(masters), options: { node_timeout: 500 } }, references);
     for (const use of uses) await use(lock).catch(() => {});
-    return warnings.filter((warning) => warning.includes('A TTL of'));
+    return warnings.filter((warning) => warning.includes('TTL'));
   };
 
   it('causes one warning per instance', async () => {
@@ -136,7 +134,7 @@ describe('A TTL below one second', () => {
     );
 
     expect(hints).to.have.length(1);
-    expect(hints[0]).to.match(/^A TTL of 30 ms .* in milliseconds$/);
+    expect(hints[0]).to.match(/ 30 ms .* milliseconds/);
   });
 
   it('causes a warning for leases, too', async () => {

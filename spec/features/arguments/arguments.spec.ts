@@ -127,7 +127,7 @@ describe('Argument validation', () => {
   it('says so if an object is passed as the TTL', async () => {
     const { message } = await expectRejected(lock.acquireLease('123', 'key', untyped({ ttl: 1000 })), 'BAD_TTL');
 
-    expect(message).to.match(/^The ttl must be a whole number .* but is an object$/);
+    expect(message).to.match(/\bttl .* object$/);
   });
 
   for (const timeout of [-1, 1.5, NaN, 2_147_483_648, untyped('100')]) {
@@ -143,9 +143,9 @@ describe('Argument validation', () => {
   it('says so if a function is passed as the timeout or the signal', async () => {
     const callback = untyped((error: unknown) => error);
     const { message } = await expectRejected(lock.acquireLock('123', 'key', LONG, callback), 'BAD_TIMEOUT');
-    expect(message).to.match(/^The timeout must be a whole number .* but is a function$/);
+    expect(message).to.match(/\btimeout .* function$/);
     const thrown = await thrownBy(lock.acquireLock('123', 'key', LONG, 0, callback), ConfigException, 'BAD_OPTION');
-    expect(thrown.message).to.equal('The signal must be an AbortSignal, but is a function');
+    expect(thrown.message).to.match(/\bsignal .* AbortSignal.* function$/);
   });
 
   const goodKeys: readonly (readonly [title: string, key: string])[] = [

@@ -112,7 +112,7 @@ describe('The arguments of a call', () => {
     it(`cause a warning if ${name}() gets ${argument} that it cannot use`, async () => {
       await call(await open());
 
-      expect(warnings.filter((warning) => warning.startsWith(`${name}() ignores`))).to.have.lengthOf(1);
+      expect(warnings.filter((warning) => warning.includes(`${name}()`))).to.have.lengthOf(1);
     });
   }
 
@@ -121,7 +121,7 @@ describe('The arguments of a call', () => {
     await (await mutex.acquire()).release();
     await (await mutex.acquire()).release({ keepFor: 1000 });
 
-    expect(warnings.filter((warning) => warning.startsWith('release() ignores'))).to.eql([]);
+    expect(warnings.filter((warning) => warning.includes('release()'))).to.eql([]);
   });
 
   it('cause no warning if close() rejects them, or if they are meant as a context', async () => {
@@ -129,15 +129,15 @@ describe('The arguments of a call', () => {
     await thrownBy(lock.close(untyped({ Drain: 5000 })), ConfigException, 'BAD_OPTION');
     await lock.close(untyped({ trace_id: '1', domain: 'orders' }));
 
-    expect(warnings.filter((warning) => warning.startsWith('close() ignores'))).to.eql([]);
+    expect(warnings.filter((warning) => warning.includes('close()'))).to.eql([]);
   });
 
   const advised: readonly (readonly [advice: string, (lock: RedisLock) => unknown])[] = [
-    ['The period must be', (lock) => oncePer(lock.mutex('key'), untyped('5000'), work)],
+    ['period', (lock) => oncePer(lock.mutex('key'), untyped('5000'), work)],
     ['ttl, null, signal)', (lock) => lock.acquireLock(null, 'key', LONG, untyped(signal))],
     ['{ within: lease }', async (lock) => lock.mutex('a').withLock(work, untyped(await lock.mutex('b').acquire()))],
     ['controller.signal', (lock) => lock.mutex('key').acquire({ signal: untyped(new AbortController()) })],
-    ['as an array', (lock) => lock.mutex('a', untyped('b'))],
+    ['array', (lock) => lock.mutex('a', untyped('b'))],
   ];
   for (const [advice, call] of advised) {
     it(`are rejected with the advice "${advice}"`, async () => {

@@ -1,8 +1,12 @@
 import { expect } from 'chai';
 import { ConflictException, ConnectionException } from 'pip-services4-commons-node';
 import { addressesOf, setForeignLock, thrownBy, useLocks, useMasters } from '../../support/locks';
+import { useWording } from '../../support/wording';
 
+const expectWording = useWording(__filename);
 const LONG = 30_000;
+/** Masks the measured times, and the count of masters, of which the third may not have replied yet. */
+const masked = (message: string): string => message.replace(/\d+(?= ms)|[23](?= \D+ 3 )/g, 'N');
 
 describe('The message of an error', () => {
   const locks = useLocks(LONG);
@@ -16,7 +20,7 @@ describe('The message of an error', () => {
       await Promise.all(masters.map((master) => master.command('SET', 'cart', 'data')));
 
       const { message } = await thrownBy(lease.extend(LONG), ConflictException, 'LOCK_LOST');
-      expect(message).to.contain('overwritten or evicted');
+      expectWording(message);
     });
 
     it('names that cause when the release finds it, and the warning does not blame the TTL', async () => {
@@ -25,10 +29,7 @@ describe('The message of an error', () => {
       const overwrite = () => Promise.all(masters.map((master) => master.command('SET', 'cart', 'data')));
 
       const { message } = await thrownBy(lock.mutex('cart').withLock(overwrite), ConflictException, 'LOCK_LOST');
-      expect(message).to.contain('overwritten or evicted');
-      expect(warnings.find((line) => line.includes('cart')))
-        .to.contain('overwritten or evicted')
-        .and.not.contain('TTL');
+      expectWording([message, ...warnings.filter((line) => line.includes('cart'))]).not.to.contain('TTL');
     });
   });
 
@@ -39,9 +40,7 @@ describe('The message of an error', () => {
       const lock = await open();
       const { message, details } = await timeoutOf(lock.acquireLock('123', 'key', LONG));
 
-      expect(message).to.match(
-        /^Timed out acquiring the lock "key", which is held by another client \(or by application data under the same key\) for another \d+ ms: 4 attempts in \d+ ms\. Without a timeout, options\.retries \(3\) ends the wait\. To wait longer, pass a timeout/,
-      );
+      expectWording(masked(message)).to.contain('"key"').and.contain('options.retries (3)');
       expect(details.getAsInteger('attempts')).to.equal(4);
       expect(message).to.contain(` ${details.getAsInteger('waitedMs')} ms`);
     });
@@ -50,7 +49,7 @@ describe('The message of an error', () => {
       const lock = await open({ retries: 1 });
       const { message } = await timeoutOf(lock.acquireLock('123', 'key', LONG));
 
-      expect(message).to.contain('remove options.retries');
+      expectWording(masked(message)).to.contain('options.retries');
     });
 
     it('escapes control characters and line breaks in a key', async () => {
@@ -67,16 +66,16 @@ describe('The message of an error', () => {
       const lock = await open();
       const { message } = await timeoutOf(lock.acquireLock('123', 'key', LONG, 0));
 
-      expect(message).to.match(/: 1 attempt in \d+ ms\. The timeout was 0 ms$/);
+      expectWording(masked(message));
+      expect(message).to.match(/ 0 ms$/);
     });
 
     it('names options.retries if that ended the call before its timeout', async () => {
       const lock = await open({ retries: 1 });
       const { message } = await timeoutOf(lock.acquireLock('123', 'key', LONG, LONG));
 
-      expect(message).to.match(
-        /: 2 attempts in \d+ ms\. options\.retries \(1\) ended the wait before the timeout of 30000 ms\./,
-      );
+      expectWording(masked(message));
+      expect(message).to.match(/options\.retries \(1\).* 30000 ms/);
     });
 
     it('mentions an earlier call of the same instance when there was no attempt', async () => {
@@ -84,10 +83,7 @@ describe('The message of an error', () => {
       await lock.acquireLock('123', 'own', LONG);
       const { message } = await timeoutOf(lock.acquireLock('123', 'own', LONG));
 
-      expect(message).to.match(
-        /is held by an earlier call of this instance: 0 attempts in \d+ ms, because it was queued/,
-      );
-      expect(message).to.contain('To wait longer, pass a timeout');
+      expectWording(masked(message));
     });
 
     it('warns of a key without an expiry', async () => {
@@ -95,17 +91,16 @@ describe('The message of an error', () => {
       await Promise.all(masters.map((master) => master.command('SET', 'plain', 'theirs')));
       const { message, details } = await timeoutOf(lock.acquireLock('123', 'plain', LONG, 0));
 
-      // A quorum decides the attempt, so the third master may not have replied yet.
-      expect(message).to.match(/\. On [23] of 3 masters the key has no expiry/);
-      expect(message).to.contain('probably application data').and.contain('Stop all processes');
-      expect(details.getAsString('masters')).to.match(/127\.0\.0\.1:\d+: already held, with no expiry/);
+      expectWording(masked(message)).to.contain('key_prefix');
+      const repeatedVote = /:\d+: ([^;]+);.*:\d+: \1/.exec(details.getAsString('masters'))?.[1];
+      expectWording(repeatedVote, 'the vote for a key without an expiry');
     });
 
     it('does not mention the expiry of a normal lock', async () => {
       const lock = await open();
       const { message } = await timeoutOf(lock.acquireLock('123', 'key', LONG, 0));
 
-      expect(message).not.to.contain('expiry');
+      expect(message).not.to.match(/key_prefix|expir/);
     });
   });
 
@@ -122,10 +117,8 @@ describe('The message of an error', () => {
       const { message, details } = await thrownBy(lock.open('123'), ConnectionException, 'NO_QUORUM');
       const [a, b, c] = addresses();
 
-      expect(message).to.equal(
-        'The lock could not be opened: 0 of 3 masters could vote, and the quorum is 2. ' +
-          `${a}, ${b} and ${c}: wrong-password (WRONGPASS invalid username-password pair or user is disabled; check the configured username and password)`,
-      );
+      expectWording(message.replace(/WRONGPASS[^;]*/, 'WRONGPASS'));
+      expect(message).to.match(new RegExp(`${a}, ${b} \\w+ ${c}: wrong-password \\(WRONGPASS`));
       expect(details.getAsString('masters').match(/wrong-password/g)).to.have.length(3);
     });
 
@@ -137,7 +130,7 @@ describe('The message of an error', () => {
       });
       const { message } = await thrownBy(lock.open('123'), ConnectionException, 'NO_QUORUM');
 
-      expect(message).to.include('ends in a newline').and.not.include('hunter2');
+      expect(message).to.include('newline').and.not.include('hunter2');
     });
 
     it("does not mention the library's Lua scripts", async () => {
@@ -147,9 +140,7 @@ describe('The message of an error', () => {
         const call = lock.acquireLock('123', 'key', LONG, 0);
         const { message } = await thrownBy(call, ConnectionException, 'NO_QUORUM');
 
-        expect(message).to.contain(
-          "out-of-memory (OOM command not allowed when used memory > 'maxmemory'; free memory",
-        );
+        expect(message).to.contain("out-of-memory (OOM command not allowed when used memory > 'maxmemory'; ");
       } finally {
         await Promise.all(masters.map((master) => master.command('CONFIG', 'SET', 'maxmemory', '0')));
       }
@@ -162,7 +153,7 @@ describe('The message of an error', () => {
       try {
         const { message } = await thrownBy(lease.extend(LONG), ConnectionException, 'NO_QUORUM');
 
-        expect(message).to.contain('could not be extended: 0 of 3 masters could vote');
+        expectWording(message.split('. ')[0]);
         expect(message).to.contain('no-permission');
         expect(lease.isValid()).to.equal(true);
       } finally {

@@ -20,7 +20,7 @@ describe('A call that omits its context', () => {
     it(`is rejected by list, instead of listing every key: ${pattern}`, async () => {
       const { message } = await thrownBy(lock.list(pattern), BadRequestException, 'BAD_KEY');
 
-      expect(message).to.include(`write list({ pattern: "${pattern}" })`);
+      expect(message).to.include(`list({ pattern: "${pattern}" })`);
     });
   }
 

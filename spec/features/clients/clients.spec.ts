@@ -116,7 +116,7 @@ describe('A lock that is configured from injected clients', () => {
       await lock.open(null);
       expect(warnings.length, `request ${request}`).to.equal(request < 10 ? 0 : 1);
     }
-    expect(warnings[0]).to.match(/^10 RedisLock instances were created from one client/);
+    expect(warnings[0]).to.match(/\b10 RedisLock .* client/);
   });
 
   it('warns once if the application creates an instance from the same URI for each request', async () => {

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { HOST_OR_CLUSTER } from '../../../lib/master/connection/Handshake';
 import { collectWarnings, useLocks } from '../../support/locks';
 import { until } from '../../support/until';
 import { seededBy, useClusters } from './setup';
@@ -17,7 +18,7 @@ describe('A cluster node that serves all slots', function () {
       const lock = await locks.open({ ...connection }, collectWarnings(warnings));
       await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
 
-      expect(warnings.filter((warning) => warning.includes('do not exclude each other'))).to.have.length(1);
+      expect(warnings.filter((warning) => warning.includes(HOST_OR_CLUSTER))).to.have.length(1);
     }
   });
 });

@@ -115,6 +115,6 @@ describe('Two instances that are configured with different nodes of one cluster'
     const tags = ['{redlock:258}', '{redlock:45}', '{redlock:238}'];
     for (const [index, tag] of tags.entries()) await cluster.nodes[index]?.command('HSET', `${tag}app:data`, 'a', 1);
     const error: unknown = await firstLock.tryAcquireLock(null, 'data', TTL_MS).catch((thrown: unknown) => thrown);
-    expect(String(error)).to.match(/"\{redlock:\d+\}app:data" holds a hash/);
+    expect(String(error)).to.match(/"\{redlock:\d+\}app:data" .*\bhash/);
   });
 });

@@ -18,17 +18,12 @@ describe('The log of the redlock command', function () {
       .setEncoding('utf8')
       .on('data', (more: string) => (text += more))
       .resume();
-    await until(
-      () => text.includes('could not be written\n'),
-      'the queued lines and the count of dropped lines are written',
-      PATIENT_MS,
-    );
+    const count = /^redlock: 50 \D+\n/gm;
+    await until(() => text.match(count) !== null, 'the count of dropped lines is written', PATIENT_MS);
     child.stdin.write('go\n');
     await once(child, 'close');
     const lines = text.trimEnd().split('\n').slice(1);
-    expect(lines.filter((line) => line.includes('could not be written'))).to.eql([
-      'redlock: 50 lines could not be written',
-    ]);
+    expect(text.match(count)).to.have.lengthOf(1);
     expect(lines).to.have.lengthOf(102);
     expect(lines.at(-1)).to.equal('redlock: the last line');
   });

@@ -57,9 +57,7 @@ describe('redlock run', function () {
     await until(() => existsSync(marker), 'the lock is held', PATIENT_MS);
     const { code, output, errors } = await run('run', 'job', '--timeout', '0', ...shell('echo never'));
     expect([code, output]).to.eql([75, '']);
-    expect(errors).to.match(
-      /^redlock: Timed out acquiring the lock "job", which is held by \S+ for another \d+ ms.*\n$/,
-    );
+    expect(errors).to.match(/^redlock: .*"job".* \S+\/\d+ .* \d+ ms.*\n$/);
 
     holder.child.kill('SIGTERM');
     expect((await holder.ended).code).to.equal(128 + 15);

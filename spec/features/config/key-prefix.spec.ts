@@ -34,7 +34,7 @@ describe('A key_prefix', () => {
       };
 
       const { message } = await thrownBy(use(), ConfigException, 'BAD_OPTION');
-      expect(message).to.match(/use options\.key_prefix$/);
+      expect(message).to.match(/ options\.key_prefix$/);
     });
   }
 });

@@ -77,9 +77,7 @@ describe('The name of a connection', () => {
       const { message, details } = await thrownBy(lock.open('123'), ConfigException, 'DUPLICATE_MASTER');
       const labels = [`a (127.0.0.1:${port})`, `b (localhost:${port})`];
       const [duplicate, original] = details.getAsString('address') === `127.0.0.1:${port}` ? labels : labels.reverse();
-      expect(message).to.equal(
-        `The connection to ${duplicate} cannot be used: it is the same server as ${original}; list each server only once`,
-      );
+      expect(message.match(/\b[ab] \(\S+\)/g)).to.deep.equal([duplicate, original]);
     } finally {
       await server.stop();
     }

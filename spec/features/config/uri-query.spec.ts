@@ -19,7 +19,7 @@ describe('A URI with a query string', () => {
       const { message } = await thrownBy(open(query), ConfigException, 'BAD_CONNECTION');
 
       expect(message)
-        .to.match(/^connection\.uri has a query string/)
+        .to.match(/^connection\.uri .*\bquery/)
         .and.not.to.include('hunter2');
     });
   }

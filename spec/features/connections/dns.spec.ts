@@ -32,10 +32,7 @@ describe('A host name whose DNS lookup hangs', () => {
     expect(unanswered).to.have.length(1);
     for (const lock of [firstLock, secondLock]) {
       const lastError = (): string | null | undefined => lock.getStatus().masters[2]?.lastError;
-      await until(
-        () => /^unreachable: the DNS lookup of silent\.test /.test(lastError() ?? ''),
-        'the status reports the lookup',
-      );
+      await until(() => /^unreachable: .*DNS.* silent\.test /.test(lastError() ?? ''), 'the status reports the lookup');
     }
     await firstLock.acquireLock('123', 'key', 60_000, 20_000);
     expect(firstLock.getStatus().held).to.equal(1);

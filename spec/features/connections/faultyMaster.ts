@@ -12,9 +12,7 @@ export const PASSWORD = 'faults';
 export const NODE_TIMEOUT_MS = 400;
 
 /** An idle connection gets only a third of the timeout for its first reply. */
-const TIMED_OUT = new RegExp(
-  `timeout \\(no answer within (?:${NODE_TIMEOUT_MS}|${Math.ceil(NODE_TIMEOUT_MS / 3)}) ms\\)`,
-);
+const TIMED_OUT = new RegExp(`timeout \\(\\D*(?:${NODE_TIMEOUT_MS}|${Math.ceil(NODE_TIMEOUT_MS / 3)}) ms\\)`);
 
 /** A master, the proxy in front of it, and a direct admin connection that works during every fault. */
 export interface FaultyMaster {
@@ -128,7 +126,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     title: 'was demoted to a replica',
-    reportedAs: /replica \(is a replica/,
+    reportedAs: /replica \(/,
     detectedBy: 'attempt',
     inject: ({ admin }) => admin.call('REPLICAOF', '127.0.0.1', 1),
     repair: ({ admin }) => admin.call('REPLICAOF', 'NO', 'ONE'),
@@ -159,7 +157,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     title: 'has other data under the key',
-    reportedAs: /foreign-key \("key" holds a hash, not a lock\)/,
+    reportedAs: /foreign-key \("key" [^)]*\bhash\b/,
     detectedBy: 'attempt',
     inject: ({ admin }) => admin.call('HSET', 'key', 'field', 'value'),
     repair: ({ admin }) => admin.call('DEL', 'key'),

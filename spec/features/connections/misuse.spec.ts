@@ -6,6 +6,9 @@ import { addressesOf, LONG, thrownBy, useLocks, collectWarnings } from '../../su
 import { RedisServer } from '../../support/RedisServer';
 import { SentinelServer } from '../../support/SentinelServer';
 import { until } from '../../support/until';
+import { useWording } from '../../support/wording';
+
+const expectWording = useWording(__filename);
 
 describe('A connection to the wrong kind of server', () => {
   const locks = useLocks();
@@ -45,9 +48,7 @@ describe('A connection to the wrong kind of server', () => {
     await shard.command('CLUSTER', 'ADDSLOTSRANGE', 0, 5000);
     const { message } = await thrownBy(create([shard]).open('123'), ConfigException, 'NOT_A_MASTER');
 
-    expect(message)
-      .to.include('serves only 5001 of 16384 slots; configure cluster: ')
-      .and.include('Stop all processes');
+    expectWording(message).to.match(/5001 .*16384 .*cluster: /);
   });
 
   it('causes a warning for a cluster node that serves all keys', async () => {
@@ -73,9 +74,7 @@ describe('A connection to the wrong kind of server', () => {
       const port = await startTextServer(text);
       const { message } = await thrownBy(create([{ port }]).open('123'), ConfigException, 'NOT_A_MASTER');
 
-      expect(message).to.equal(
-        `The connection to 127.0.0.1:${port} cannot be used: it does not speak the Redis protocol; check the host and port`,
-      );
+      expectWording(message, 'not Redis').to.include(`127.0.0.1:${port}`);
     });
   }
 
@@ -83,7 +82,7 @@ describe('A connection to the wrong kind of server', () => {
     const sentinel = await SentinelServer.start([]);
     try {
       const { message } = await thrownBy(create([sentinel]).open('123'), ConfigException, 'NOT_A_MASTER');
-      expect(message).to.include('it is a Sentinel, not a master; configure sentinels and master_name');
+      expectWording(message).to.include('sentinels').and.include('master_name');
     } finally {
       await sentinel.stop();
     }
@@ -106,7 +105,7 @@ describe('A connection to the wrong kind of server', () => {
 
     expect(await lock.tryAcquireLock('123', 'key', LONG)).to.equal(true);
     await lock.releaseLock('123', 'key');
-    expect(warnings.filter((warning) => warning.includes('does not allow CLIENT ID'))).to.have.length(1);
+    expect(warnings.filter((warning) => warning.includes('CLIENT ID'))).to.have.length(1);
   });
 
   it('shows in the status why a master rejects every write', async () => {
@@ -118,7 +117,7 @@ describe('A connection to the wrong kind of server', () => {
     await thrownBy(lock.tryAcquireLock('123', 'key', LONG), ConnectionException, 'NO_QUORUM');
     expect(lastError()).to.match(/^too-few-replicas: NOREPLICAS/);
     // Lowering the setting on a master that has been replaced would give a lock two holders.
-    expect(lastError())
+    expectWording(lastError())
       .to.match(/failover.*min-replicas-to-write/)
       .and.not.include('lower');
 

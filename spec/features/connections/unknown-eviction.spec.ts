@@ -1,6 +1,9 @@
 import { expect } from 'chai';
 import { HostileMaster } from '../../support/HostileMaster';
 import { collectWarnings, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../../support/locks';
+import { useWording } from '../../support/wording';
+
+const expectWording = useWording(__filename);
 
 describe('A server that does not report its eviction policy', () => {
   const locks = useLocks();
@@ -26,7 +29,7 @@ describe('A server that does not report its eviction policy', () => {
 
     expect(policy).to.equal(null);
     expect(warnings).to.have.length(1);
-    expect(warnings[0]).to.include('is unknown').and.include('holds a cache');
+    expectWording(warnings).to.include('maxmemory-policy');
   });
 
   it('causes only the warning about INFO if that command is denied', async () => {

@@ -6,7 +6,7 @@ import { createSandbox } from 'sinon';
 import type { RedisLock } from '../../../lib';
 import { Handshake } from '../../../lib/master/connection/Handshake';
 import { useServers } from '../../support/admission';
-import { addressesOf, collectWarnings, LONG, useLocks } from '../../support/locks';
+import { addressesOf, LONG, useLocks } from '../../support/locks';
 import type { Master } from '../../support/Master';
 import { redisCli } from '../../support/redisCli';
 import { TcpProxy } from '../../support/TcpProxy';
@@ -58,11 +58,12 @@ describe('A master whose connection is replaced between an acquire and its relea
   };
   for (const [event, cause] of Object.entries(events)) {
     it(`is not reported as rejecting locks after ${event}`, async () => {
-      const warnings: string[] = [];
-      const lock = await locks.open({ connections: addressesOf(masters) }, collectWarnings(warnings));
+      const counted: string[] = [];
+      const counters = { increment: (name: string, by: number) => by > 0 && counted.push(name), last() {}, stats() {} };
+      const lock = await locks.open({ connections: addressesOf(masters), options: { counters } });
       await lockAcrossReconnection(lock, () => cause(firstMaster()));
 
-      expect(warnings.filter((warning) => warning.includes('rejecting all locks'))).to.deep.equal([]);
+      expect(counted).to.include('redlock.acquired').and.not.include('redlock.master_refusing');
     });
   }
 

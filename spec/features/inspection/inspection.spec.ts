@@ -16,6 +16,9 @@ import {
   useMasters,
   valuesOn,
 } from '../../support/locks';
+import { useWording } from '../../support/wording';
+
+const expectWording = useWording(__filename);
 
 for (const size of [1, 3]) {
   describe(`Inspecting locks on ${size === 1 ? 'one master' : `${size} masters`}`, () => {
@@ -93,7 +96,8 @@ for (const size of [1, 3]) {
       await Promise.all(masters.map((master) => master.command('SET', 'key', value, 'PX', LONG)));
       const error = await lock.acquireLock(null, 'key', LONG, 0).catch((thrown: unknown) => thrown);
 
-      expect(String(error)).to.contain('is held by another client (or by application data under the same key) for');
+      expect(error).to.include({ code: 'LOCK_TIMEOUT' });
+      expectWording(String(error).replace(/\d+ ms/g, 'N ms')).not.to.match(/hunter2|s3cret/);
       const shown = JSON.stringify([await lock.inspect(null, 'key'), await lock.list(null)]);
       expect(shown).not.to.match(/hunter2|s3cret/);
     });
@@ -149,9 +153,7 @@ for (const size of [1, 3]) {
       await acquired;
 
       expect(holders.map(({ owner }) => owner)).to.eql(['holder']);
-      expect(warnings).to.eql([
-        'Lock key was taken from holder by forceRelease. Make sure that the previous holder has stopped its work',
-      ]);
+      expectWording(warnings).to.match(/\bkey .* holder .*forceRelease/);
       const lost = await lease.extend(LONG).catch((error: unknown) => error);
       expect(lost).to.include({ code: 'LOCK_LOST' });
       expect(signal.aborted).to.equal(true);
@@ -220,6 +222,6 @@ describe('Inspecting locks while masters are unavailable', () => {
     expect((await lock.inspect(null, 'key')).isHeld).to.equal(false);
     await thrownBy(lock.list(null), ConnectionException, 'NO_QUORUM');
     const { message } = await thrownBy(lock.forceRelease(null, 'key'), ConnectionException, 'NO_QUORUM');
-    expect(message).to.match(/^The lock "key" could not be inspected: 1 of 3 masters could vote/);
+    expectWording(message.split('. ')[0]).to.include('"key"');
   });
 });

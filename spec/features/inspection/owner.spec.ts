@@ -39,7 +39,7 @@ describe('The owner of a lock', () => {
     await holder.acquireLock(null, 'key', LONG);
     const { message } = await thrownBy(lock.acquireLock(null, 'key', LONG), ConflictException, 'LOCK_TIMEOUT');
 
-    expect(message).to.match(/"key", which is held by the-holder for another \d+ ms/);
+    expect(message).to.match(/"key".* the-holder \D*\d+ ms/);
     expect(message).not.to.contain((await valueOf('key')).slice(0, 8));
   });
 

@@ -25,15 +25,11 @@ describe('The options of a lease', () => {
     });
   }
 
-  for (const [title, options, messagePart] of [
-    [
-      'an option name is misspelled',
-      { autorenew: true },
-      'has no option autorenew. Its options are autoRenew, maxHold, fencing',
-    ],
-    ['autoRenew is not a boolean', { autoRenew: 'yes' }, 'The option autoRenew of'],
-    ['fencing is not a boolean', { fencing: 1 }, 'The option fencing of'],
-    ['they are not an object', 'fast', 'as an object, but got fast'],
+  for (const [title, options, names] of [
+    ['an option name is misspelled', { autorenew: true }, /autorenew.* autoRenew, maxHold, fencing/],
+    ['autoRenew is not a boolean', { autoRenew: 'yes' }, /autoRenew .* true .* false/],
+    ['fencing is not a boolean', { fencing: 1 }, /fencing .* true .* false/],
+    ['they are not an object', 'fast', /object.* fast/],
   ] as const) {
     it(`are rejected when ${title}`, async () => {
       const lock = await open();
@@ -43,7 +39,7 @@ describe('The options of a lease', () => {
         lock.acquireLease('123', 'key', LONG, given),
       ]) {
         const { message } = await thrownBy(call, ConfigException, 'BAD_OPTION');
-        expect(message).to.include(messagePart);
+        expect(message).to.match(names);
       }
       expect(lock.getStatus()).to.include({ held: 0, waiters: 0 });
     });
@@ -128,7 +124,7 @@ describe('The options of a lease', () => {
   it('name maxHold in the error if it is invalid', async () => {
     const lock = await open();
     const call = lock.acquireLease('123', 'key', LONG, { autoRenew: true, maxHold: -1 });
-    expect((await thrownBy(call, BadRequestException, 'BAD_TTL')).message).to.match(/^The maxHold must be/);
+    expect((await thrownBy(call, BadRequestException, 'BAD_TTL')).message).to.include('maxHold');
   });
 
   it('do not allow an extension after close, even with release_on_close: false', async () => {

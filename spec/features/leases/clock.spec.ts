@@ -6,7 +6,9 @@ import { ConfigException, BadRequestException } from 'pip-services4-commons-node
 import { Descriptor, References, type AdoptOptions, type LeaseHandover } from '../../../lib';
 import { inBackground, NO_POLLING, promptly, untilWaiting } from '../../support/waiting';
 import { endMs, lastEndMs } from './endMs';
+import { useWording } from '../../support/wording';
 
+const expectWording = useWording(__filename);
 const ignore = (): void => {};
 
 describe('A lease, when the wall clock jumps forward past its TTL', () => {
@@ -62,7 +64,7 @@ describe('A lease, when the wall clock jumps forward past its TTL', () => {
     setForward();
     // The lost lease's key has been deleted. Otherwise it would block the next acquire for a whole TTL.
     expect((await next).isValid()).to.equal(true);
-    expect(lost.join()).to.match(/\bkey\b.* its TTL of \d+ ms expired/);
+    expect(lost.join()).to.match(/\bkey\b.* TTL \D*\d+ ms/);
 
     // Setting the clock back must not make the previous lease valid again.
     sandbox.restore();
@@ -126,12 +128,13 @@ describe('An adopted lease', () => {
       fencingToken: null,
     };
     for (const [options, messagePart] of [
-      [{ fencing: true }, 'where the lock is acquired'],
+      [{ fencing: true }, 'fencing'],
       [{ timeout: 10 }, 'adoptLease(context, handedOver'],
-      [{ autorenew: true }, 'Its options are autoRenew, maxHold'],
+      [{ autorenew: true }, 'autoRenew, maxHold'],
     ] as const) {
       const call = lock.adoptLease('123', handedOver, options as unknown as AdoptOptions);
-      expect((await thrownBy(call, ConfigException, 'BAD_OPTION')).message).to.include(messagePart);
+      const { message } = await thrownBy(call, ConfigException, 'BAD_OPTION');
+      expectWording(message, JSON.stringify(options)).to.include(messagePart);
     }
     for (const wrong of [null, undefined, {}, 'token', { keys: ['key'], ttl: LONG }]) {
       await thrownBy(lock.adoptLease('123', wrong as unknown as LeaseHandover), BadRequestException, 'BAD_KEY');

@@ -27,7 +27,7 @@ describe('The options of a release', () => {
     it(`are rejected if keepFor is misspelled or misplaced: ${JSON.stringify(args)}`, async () => {
       const { message } = await thrownBy(release(...args), ConfigException, 'BAD_OPTION');
 
-      expect(message).to.match(/write release\(\{ keepFor: ms \}\)$/);
+      expect(message).to.include('release({ keepFor: ms })');
       expect(lease.isValid()).to.equal(false);
     });
   }

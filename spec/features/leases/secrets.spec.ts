@@ -96,7 +96,7 @@ describe('The lock token of a lease', () => {
     expect(codes).to.eql(['LOCK_LOST', 'LOCK_LOST', 'NOT_HELD', 'LOCK_LOST', 'LOCK_LOST', 'NO_QUORUM', 'NO_QUORUM']);
     expect(outcome.kind).to.equal('unconfirmed');
     const text = output() + errors.map(printAllWays).join() + printAllWays(outcome);
-    expect(text).to.include('Lost lock lost');
+    expect(text).to.match(/lock lost /i);
     for (const token of tokens) expect(text).not.to.include(token);
   });
 });

@@ -6,6 +6,9 @@ import type { Master } from '../../support/Master';
 import { until } from '../../support/until';
 import { addressesOf, existsOnAll, LONG, thrownBy, useLocks, useMasters } from '../../support/locks';
 import { activeTimers } from '../../support/activeTimers';
+import { useWording } from '../../support/wording';
+
+const expectWording = useWording(__filename);
 
 /** How far a call may overrun the timeout that it waits for. */
 const SLACK_MS = 400;
@@ -73,7 +76,7 @@ describe('Opening a lock', () => {
       expect(text).to.match(new RegExp(`${hung}: timeout \\([^)]*200 ms`));
       expect(text).to.include(`${ready}: ready`);
     }
-    expect(thrown.message).to.include('1 of 3 masters could vote, and the quorum is 2');
+    expect(thrown.message).to.match(/: 1 \D+ 3 \D+ 2\./);
   });
 
   it('names the masters that have not replied', async () => {
@@ -82,7 +85,7 @@ describe('Opening a lock', () => {
     const thrown = await thrownBy(lock.open('123'), ConnectionException, 'NO_QUORUM');
 
     const reasons = thrown.details.getAsString('masters');
-    for (const { port } of masters) expect(reasons).to.include(`127.0.0.1:${port}: no answer yet`);
+    for (const { port } of masters) expectWording(new RegExp(`127.0.0.1:${port}: [^;]*`).exec(reasons)?.[0]);
   });
 
   it('leaves no timer and no connection after a failure, and can be called again', async () => {

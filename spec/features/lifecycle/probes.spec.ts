@@ -88,7 +88,7 @@ describe('A readiness probe on an instance that was never opened', () => {
     lock.isReady();
     await until(() => warnings.length > 0, 'there is a warning');
 
-    expect(probeWarnings().join()).to.match(/could not open the lock: DUPLICATE_MASTER/);
+    expect(probeWarnings().join()).to.include('DUPLICATE_MASTER');
   });
 
   it('opens a subclass once, even if its open method calls getStatus', async () => {

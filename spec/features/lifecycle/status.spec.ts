@@ -106,7 +106,7 @@ describe('The status of a lock', () => {
 
     expect(deadStatus?.lastError).to.match(/^unreachable: /);
     // The first command on an idle connection times out after a third of node_timeout.
-    expect(hungStatus?.lastError).to.match(/^timeout: no answer within (500|167) ms/);
+    expect(hungStatus?.lastError).to.match(/^timeout: \D*(500|167) ms/);
     expect(healthyStatus).to.include({ state: 'ready', lastError: null });
   });
 

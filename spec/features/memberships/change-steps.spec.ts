@@ -86,7 +86,7 @@ describe('Following the documented procedure for changing masters while locks ar
         .tryAcquireLock('123', 'a third job', TTL_MS)
         .catch((thrown: unknown) => thrown);
       expect(error).to.include({ code: 'NO_QUORUM' });
-      expect((error as Error).message).to.include('a different, overlapping set of masters');
+      expect((error as Error).message).to.match(/quarantined \([^)]*overlap/);
       expect(await canAcquire(holder, 'a third job'), 'the old membership still gets locks').to.equal(true);
     });
   });

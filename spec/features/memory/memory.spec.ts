@@ -79,21 +79,21 @@ describe('A lock on memory://', () => {
     const lock = await locks.open(config, collectWarnings(warnings));
 
     expect(await lock.tryAcquireLock(null, 'key', LONG)).to.equal(true);
-    expect(warnings.filter((message) => !message.includes('for unit tests'))).to.eql([]);
+    expect(warnings.filter((message) => !message.startsWith(uri))).to.eql([]);
   });
 
   for (const otherUri of ['redis://127.0.0.1:1', 'memory://other']) {
     it(`must be the only connection, and cannot be combined with ${otherUri}`, async () => {
       const lock = locks.create({ connections: [uri, otherUri] });
       const thrown = await thrownBy(lock.open(null), ConfigException, 'BAD_CONNECTION');
-      expect(thrown.message).to.match(/^connections\.0 is memory:\/\/, .* has to be the only connection$/);
+      expect(thrown.message).to.match(/^connections\.0 .*memory:\/\//);
     });
   }
 
   for (const name of ['', 'a/b', 'user:secret@a']) {
     it(`is rejected with the name ${JSON.stringify(name)}`, () => {
       expect(() => locks.create({ connections: [`memory://${name}`] }))
-        .to.throw(ConfigException, 'such as memory://orders')
+        .to.throw(ConfigException, 'memory://orders')
         .with.property('message')
         .that.does.not.include('secret');
     });
@@ -107,7 +107,7 @@ describe('A lock on memory://', () => {
     it('does not keep the process alive, and warns once', async () => {
       const { stdout, stderr } = await run({ ...process.env, NODE_ENV: 'production' });
       expect(stdout).to.equal('held\n');
-      expect(stderr.match(/memory:\/\/one is meant for unit tests/g)).to.have.lengthOf(1);
+      expect(stderr.match(/RedisLockWarning: .*memory:\/\/one/g)).to.have.lengthOf(1);
       expect(stderr).not.to.include('memory://other');
     });
 

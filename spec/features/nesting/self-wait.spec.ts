@@ -10,6 +10,9 @@ import {
   useLocks,
   useMasters,
 } from '../../support/locks';
+import { useWording } from '../../support/wording';
+
+const expectWording = useWording(__filename);
 
 describe('A call without a time limit that waits for its own caller', () => {
   const locks = useLocks(DEFAULT_TTL_MS);
@@ -32,7 +35,7 @@ describe('A call without a time limit that waits for its own caller', () => {
 
     expect(await waited.catch((error: unknown) => error)).to.be.instanceOf(RangeError);
     expect(warnings).to.have.length(1);
-    expect(warnings[0]).to.match(/^This call will wait forever for "orders\/17"/);
+    expectWording(warnings, 'the warning').to.include('"orders/17"');
   };
 
   it('causes a warning that names the key', () => nest((callback) => lock.withLock(null, 'orders/17', LONG, callback)));

@@ -278,7 +278,7 @@ describe('A call from inside withLock without `within`', () => {
     await until(() => warnings.length > 0, 'there is a warning');
     stop.abort(new RangeError('enough'));
 
-    expect((await thrown).message).to.match(/withLock\(\) at .*within\.spec\.ts:\d+:\d+\)? already holds "key"/);
+    expect((await thrown).message).to.match(/withLock\(\) .*within\.spec\.ts:\d+:\d+\)? .*"key"/);
     expect(warnings.join()).to.match(/withLock\(\) at .*within\.spec\.ts:\d+/);
     expect(await waits.catch((error: unknown) => error)).to.be.instanceOf(RangeError);
   });

@@ -10,6 +10,9 @@ import { addressesOf, collectWarnings, FAILING_OPEN, LONG, thrownBy, useLocks } 
 import { RedisServer } from '../../support/RedisServer';
 import { useSlowRecoveries } from '../../support/slowRecoveries';
 import { until } from '../../support/until';
+import { useWording } from '../../support/wording';
+
+const expectWording = useWording(__filename);
 
 /** Commands can be disabled with `rename-command`, and hosted services often disable some. */
 describe('A server without one of the Redis commands', () => {
@@ -32,13 +35,8 @@ describe('A server without one of the Redis commands', () => {
     return locks.create({ connections, options }, references);
   };
 
-  for (const [command, consequence] of [
-    ['INFO', 'cannot detect a restart from an old snapshot'],
-    ['CLIENT', 'can leave a key locked until its TTL expires'],
-    ['EVALSHA', 'each script is sent in full'],
-    ['SCRIPT', null],
-  ] as const) {
-    it(`is used without ${command}, with ${consequence === null ? 'no' : 'one'} warning`, async () => {
+  for (const command of ['INFO', 'CLIENT', 'EVALSHA', 'SCRIPT']) {
+    it(`is used without ${command}, with ${command === 'SCRIPT' ? 'no' : 'one'} warning`, async () => {
       const lock = create(addressesOf([await without(command)]));
       await lock.open('123');
       const lease = await lock.acquireLease('123', 'key', LONG, { fencing: true });
@@ -46,10 +44,9 @@ describe('A server without one of the Redis commands', () => {
       expect(await lock.tryAcquireLock('123', 'key', LONG)).to.equal(false);
       expect((await lease.release()).kind).to.equal('released');
 
-      expect(warnings.filter((warning) => warning.includes('does not allow'))).to.have.length(
-        consequence === null ? 0 : 1,
-      );
-      if (consequence !== null) expect(warnings[0]).to.include(consequence);
+      const aboutServer = warnings.filter((warning) => warning.includes('127.0.0.1'));
+      expect(aboutServer).to.have.length(command === 'SCRIPT' ? 0 : 1);
+      if (command !== 'SCRIPT') expectWording(aboutServer, `without ${command}`).to.include(command);
     });
   }
 
@@ -61,9 +58,10 @@ describe('A server without one of the Redis commands', () => {
     it(`causes ${canPause ? 'a' : 'no'} warning that a lack of INFO can stop locking on ${deployment}`, async () => {
       const masters = await Promise.all(Array.from({ length: count }, () => without('INFO')));
       await create(addressesOf(masters), options).open('123');
-      const warning = warnings.find((text) => text.includes('does not allow INFO')) ?? expect.fail('no warning');
+      const warning = warnings.find((text) => text.includes('INFO'));
 
-      expect(/stop all locking.*\+info/.test(warning)).to.equal(canPause);
+      expectWording(warning, canPause ? 'locking can stop' : 'without INFO');
+      expect(warning?.includes('+info')).to.equal(canPause);
     });
   }
 
@@ -72,7 +70,7 @@ describe('A server without one of the Redis commands', () => {
       const lock = create(addressesOf([await without(command)]));
       const { message } = await thrownBy(lock.open('123'), ConnectionException, 'NO_QUORUM');
 
-      expect(message).to.include(`unknown-command (the server does not support ${command}, `);
+      expect(message).to.match(new RegExp(`unknown-command \\([^A-Z]* ${command}\\b`));
     });
   }
 

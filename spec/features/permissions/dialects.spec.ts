@@ -64,7 +64,7 @@ describe('A server with its own words for a denial', () => {
     reconnectWith(() => errorReply("ERR Command is not available: 'CLIENT KILL'"));
 
     expect(await lock.tryAcquireLock(null, 'key', LONG)).to.equal(true);
-    expect(warnings.join()).to.include('does not allow CLIENT KILL');
+    expect(warnings.join()).to.include('CLIENT KILL');
   });
 
   for (const text of ['BUSY Redis is busy running a script', 'LOADING Redis is loading the dataset in memory']) {
@@ -75,7 +75,7 @@ describe('A server with its own words for a denial', () => {
       await until(() => lock.tryAcquireLock(null, 'key', LONG).catch(() => false), 'the lock is granted');
 
       expect(kills).to.equal(2);
-      expect(warnings.join()).not.to.include('does not allow');
+      expect(warnings.join()).not.to.include('CLIENT');
     });
   }
 });

@@ -70,11 +70,8 @@ describe('A waiter', () => {
       await setAclRules(rules);
       await passLockAround();
 
-      const expected = servers.map(
-        ({ port }) =>
-          `Redis master 127.0.0.1:${port} does not allow SUBSCRIBE, so waiting calls poll instead of being notified of a release. Grant the ACL user +subscribe and &redlock:free:*, or set options.notify to false`,
-      );
-      expect(warnings).to.have.members(expected);
+      const ports = warnings.map((text) => /:(\d+) .*SUBSCRIBE.*\+subscribe.*&redlock:free:\*.*notify/.exec(text)?.[1]);
+      expect(ports.map(Number)).to.have.members(servers.map(({ port }) => port));
       expect((await Promise.all(servers.map(channelsOn))).flat()).to.eql([]);
     });
   }

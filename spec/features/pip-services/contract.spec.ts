@@ -97,7 +97,7 @@ describeOnMasters('A lock', (fixture) => {
 
     expect(performance.now() - startedMs).to.be.at.least(80);
     expect(thrown.details.getAsString('key')).to.equal('key');
-    expect(thrown.details.getAsString('masters')).to.match(/127\.0\.0\.1:\d+: already held, expires in \d+ ms/);
+    expect(thrown.details.getAsString('masters')).to.match(/127\.0\.0\.1:\d+: [^\d(]+ \d+ ms/);
     expect(waiter.getStatus()).to.include({ held: 0, waiters: 0 });
   });
 

@@ -5,7 +5,9 @@ import { LONG, thrownBy, useLocks, collectWarnings } from '../../support/locks';
 import { RedisServer } from '../../support/RedisServer';
 import { TcpProxy } from '../../support/TcpProxy';
 import { until } from '../../support/until';
+import { useWording } from '../../support/wording';
 
+const expectWording = useWording(__filename);
 const NODE_TIMEOUT_MS = 1200;
 /** With this much latency, the connection gets the full node_timeout for a reply even after it has been idle. */
 const DELAY_MS = 60;
@@ -57,7 +59,7 @@ describe('An acquire that the network delays', () => {
     proxy.hold('up');
     const attempt = thrownBy(lock.tryAcquireLock('123', 'key', LONG), ConnectionException, 'NO_QUORUM');
     alias.redirectTo(server.port);
-    expect((await attempt).message).to.include(`: timeout (no answer within ${NODE_TIMEOUT_MS} ms)`);
+    expect((await attempt).message).to.match(new RegExp(`: timeout \\(\\D*${NODE_TIMEOUT_MS} ms\\)`));
     await until(() => isReady(lock), 'the lock has reconnected');
   };
   /** Delivers the delayed acquire, and waits until its connection is closed. */
@@ -87,10 +89,7 @@ describe('An acquire that the network delays', () => {
     expect(clientKillWarnings()).to.deep.equal([]);
     const previousIds = await idsOf('few');
     await reconnectPastAcquire(lock);
-    expect(clientKillWarnings()).to.deep.equal([
-      `Redis master 127.0.0.1:${alias.port} does not allow CLIENT KILL, so ` +
-        'a request that is delayed in the network can leave a key locked until its TTL expires. Allow the command if you can',
-    ]);
+    expectWording(clientKillWarnings()).to.include(`127.0.0.1:${alias.port}`);
     await deliver('few', previousIds);
     expect(await server.command('EXISTS', 'key')).to.equal(1);
 

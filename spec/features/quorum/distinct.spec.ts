@@ -6,6 +6,9 @@ import { RedisServer } from '../../support/RedisServer';
 import { TcpProxy } from '../../support/TcpProxy';
 import { useSlowRecoveries } from '../../support/slowRecoveries';
 import { PATIENT_MS, until } from '../../support/until';
+import { useWording } from '../../support/wording';
+
+const expectWording = useWording(__filename);
 
 describe('The masters of a lock', () => {
   const locks = useLocks();
@@ -58,9 +61,7 @@ describe('The masters of a lock', () => {
     await follow(2, 1);
     const lock = await locks.open({ connections: addressesOf(servers) }, references());
     await until(() => lock.getStatus().masters[2]?.state === 'unavailable', 'the master is unavailable');
-    expect(warnings).to.include(
-      `Redis master 127.0.0.1:${portAt(2)} cannot vote: replica (is a replica; use its Sentinels, or an address that always leads to the master)`,
-    );
+    expectWording(warnings.find((text) => text.includes(': replica ('))).to.include(`127.0.0.1:${portAt(2)}`);
 
     await follow(1, 0);
     const other = locks.create({
@@ -68,7 +69,7 @@ describe('The masters of a lock', () => {
       options: { ...FAILING_OPEN, connect_timeout: 2000 },
     });
     const { message } = await thrownBy(other.open('123'), ConfigException, 'NOT_A_MASTER');
-    expect(message).to.match(/127\.0\.0\.1:\d+ cannot be used: it is a replica/);
+    expect(message).to.match(/127\.0\.0\.1:\d+ .* replica/);
     expect(other.isOpen()).to.equal(false);
   });
 
@@ -82,11 +83,8 @@ describe('The masters of a lock', () => {
     await until(async () => (await handshakes()) > handshakesBefore, 'the lock has reconnected');
     await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
 
-    expect(warnings.filter((message) => message.includes('maxmemory'))).to.deep.equal([
-      `Redis master 127.0.0.1:${portAt(1)} may evict locks and let jobs run twice when it is full, because its maxmemory-policy is allkeys-lru. ` +
-        'Set it to noeviction. If this server holds a cache, which would then reject writes, move the locks to another server instead. ' +
-        'Stop all processes for that move, or replace one of several masters at a time',
-    ]);
+    const evictionWarnings = warnings.filter((message) => message.includes('maxmemory'));
+    expectWording(evictionWarnings).to.match(new RegExp(`^.*:${portAt(1)} .*allkeys-lru.*noeviction.*$`));
     const policies = lock.getStatus().masters.map(({ maxmemoryPolicy }) => maxmemoryPolicy);
     expect(policies).to.deep.equal(['noeviction', 'allkeys-lru', 'noeviction']);
   });
@@ -117,11 +115,8 @@ describe('The masters of a lock', () => {
       alias.redirectTo(portAt(0));
       alias.cut();
       await hasLostItsVote();
-      const reason = `duplicate: is the same server as 127.0.0.1:${portAt(0)}; list each server only once`;
-      expect(thirdStatus()).to.deep.equal(['unavailable', reason]);
-      expect(warnings).to.include(
-        `Redis master 127.0.0.1:${alias.port} cannot vote: duplicate (is the same server as 127.0.0.1:${portAt(0)}; list each server only once)`,
-      );
+      expectWording(thirdStatus().join(', ')).to.match(new RegExp(`^unavailable, duplicate: .*:${portAt(0)}`));
+      expect(warnings.join('\n')).to.match(new RegExp(`:${alias.port} .*: duplicate \\(.*:${portAt(0)}`));
       await expectUnharmed(lock, 'held before');
 
       alias.redirectTo(portAt(2));
@@ -132,10 +127,7 @@ describe('The masters of a lock', () => {
       await follow(2, 1);
       alias.cut();
       await hasLostItsVote();
-      expect(thirdStatus()).to.deep.equal([
-        'unavailable',
-        'replica: is a replica; use its Sentinels, or an address that always leads to the master',
-      ]);
+      expectWording(thirdStatus().join(', ')).to.match(/^unavailable, replica: /);
       await expectUnharmed(lock, 'held before');
     });
 

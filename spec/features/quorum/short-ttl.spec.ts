@@ -3,7 +3,9 @@ import { ConnectionException } from 'pip-services4-commons-node';
 import { DELETE_ORPHAN, RELEASE } from '../../../lib/protocol/release';
 import { addressesOf, LONG, thrownBy, useLocks, useMasters, useProxies } from '../../support/locks';
 import { until } from '../../support/until';
+import { useWording } from '../../support/wording';
 
+const expectWording = useWording(__filename);
 const RELEASE_OF_KEY = new RegExp(`(${RELEASE.sha}|${DELETE_ORPHAN.sha}),\\d+,key,`);
 
 describe("A master that replies after the lock's TTL", () => {
@@ -33,6 +35,6 @@ describe("A master that replies after the lock's TTL", () => {
     const { message } = await thrownBy(lock.tryAcquireLock('123', 'key', 1000), ConnectionException, 'NO_QUORUM');
     for (const proxy of proxies) proxy.pass();
 
-    expect(message).to.include('granted the lock too late');
+    expectWording(/late \(.*?\)/.exec(message)?.[0]);
   });
 });

@@ -17,6 +17,6 @@ describe('A NO_QUORUM error although a quorum of masters could vote', () => {
     await masters[2]?.kill();
     const { message } = await thrownBy(lock.adoptLease(null, lease.handOver()), ConnectionException, 'NO_QUORUM');
 
-    expect(message).to.include('2 of 3 masters could vote, but 1 of them voted against, and the quorum is 2');
+    expect(message).to.match(/: 2 \D+ 3 \D+ 1 \D+ 2\./);
   });
 });

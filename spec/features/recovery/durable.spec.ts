@@ -15,7 +15,9 @@ import { addressesOf, collectWarnings, GENEROUS_TIMEOUTS, LONG, useLocks } from 
 import { RedisServer } from '../../support/RedisServer';
 import { TcpProxy } from '../../support/TcpProxy';
 import { PATIENT_MS, until } from '../../support/until';
+import { useWording } from '../../support/wording';
 
+const expectWording = useWording(__filename);
 const PERSISTING = ['--appendonly', 'yes', '--appendfsync', 'always'];
 
 describe('Masters with options.durable', function () {
@@ -144,7 +146,8 @@ describe('Masters with options.durable', function () {
     await locks.open({ connections });
 
     expect(await Promise.all(servers.map((server) => incarnationOf(server)))).to.deep.equal(incarnations);
-    expect(warnings.join()).to.include('options.durable cannot be checked').and.not.include('is ignored');
+    for (const warning of warnings.filter((text) => text.includes('options.durable'))) expectWording(warning);
+    expect(warnings.join()).to.include('options.durable');
   });
 
   it('cause a warning from their first replica until their first restart without one', async () => {
@@ -183,8 +186,6 @@ describe('Masters with options.durable', function () {
     await open([], warnings);
 
     expect(warnings).to.have.length(3);
-    expect(warnings[0]).to.match(
-      /^options\.durable is ignored for Redis master .*, because appendonly is off.*CONFIG SET/,
-    );
+    expectWording(warnings[0]).to.match(/options\.durable .*appendonly.*CONFIG SET/);
   });
 });

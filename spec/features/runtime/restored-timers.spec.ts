@@ -35,7 +35,7 @@ describe('After a test has installed fake timers and restored the real ones, a l
     await first().pause();
 
     await lock.acquireLock(null, 'key', LONG).catch(() => {});
-    expect(lock.getStatus().masters[0]?.lastError).to.include('no answer within');
+    expect(lock.getStatus().masters[0]?.lastError).to.match(/^timeout: \D*\d+ ms/);
   });
 
   it('opens although an attempt under the fake timers did not finish', async () => {

@@ -2,7 +2,9 @@ import { expect } from 'chai';
 import { ConfigException, InvalidStateException } from 'pip-services4-commons-node';
 import { until } from '../../support/until';
 import { addressesOf, collectWarnings, thrownBy, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../../support/locks';
+import { useWording } from '../../support/wording';
 
+const expectWording = useWording(__filename);
 const TTL_MS = 30_000;
 
 describe('Semaphores and read-write locks', function () {
@@ -77,7 +79,7 @@ describe('Semaphores and read-write locks', function () {
     expect(await lock.semaphore('reports', 3).tryAcquire()).to.equal(null);
     await Promise.all([held, ...leases].map((lease) => lease.release()));
 
-    expect(warnings.join()).to.include('"reports" has 3 permits here, but another holder uses 1');
+    expectWording(warnings.find((text) => text.includes('"reports"'))).to.match(/ 3 \D+ 1\b/);
   });
 
   it('reject an invalid number of permits, and options that cannot be combined', async () => {

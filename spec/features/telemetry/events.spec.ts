@@ -6,29 +6,29 @@ import { until } from '../../support/until';
 import { codeIn, PAGES, tableOf } from '../../support/pages';
 import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks, valuesOn } from '../../support/locks';
 import { Recorder } from './Recorder';
+import { useWording } from '../../support/wording';
 
+const expectWording = useWording(__filename);
 const PASSWORD = 'zzhunter2zz';
 
 const EVENTS = tableOf(PAGES, 'Event', 'Log level', 'Counter', 'Pip.Services tracer');
 const MEASUREMENTS = tableOf(PAGES, 'Metric', 'Method', 'Meaning');
 
-/** The log message of each event, by counter name. */
-const LOG_MESSAGES: Readonly<Record<string, RegExp>> = {
-  'redlock.master_ready': /^Redis master \S+ is ready$/,
-  'redlock.master_recovering': /^Redis master \S+ cannot vote: recovering/,
-  'redlock.master_quarantined': /^Redis master \S+ cannot vote: quarantined/,
-  'redlock.master_refusing': /is rejecting all locks: too-few-replicas/,
-  'redlock.not_extended': /^Lock refused could not be renewed: /,
-  'redlock.master_unavailable': /^Redis master \S+ cannot vote: timeout/,
-  'redlock.acquired': /^Acquired lock /,
-  'redlock.timed_out': /^Timed out after \d+ ms waiting for lock forced$/,
-  'redlock.released': /^Released lock /,
-  'redlock.lost': /^Lost lock lost while it was held: \w+/,
-  'redlock.gone':
-    /^Lock gone was released too late: it had already expired. Use a longer TTL, or withLock, which renews the lock$/,
-  'redlock.forced':
-    /^Lock forced was taken from holder by forceRelease. Make sure that the previous holder has stopped its work$/,
-  'redlock.failed': /^Redis lock failed to acquire$/,
+/** The key, address or fault by which to find the log message of each event, by counter name. */
+const LOGGED_NAMES: Readonly<Record<string, RegExp>> = {
+  'redlock.master_ready': /127\.0\.0\.1/,
+  'redlock.master_recovering': /: recovering$/,
+  'redlock.master_quarantined': /: quarantined$/,
+  'redlock.master_refusing': /: too-few-replicas$/,
+  'redlock.not_extended': / refused /,
+  'redlock.master_unavailable': /: timeout$/,
+  'redlock.acquired': / lost\b/,
+  'redlock.timed_out': / forced\b/,
+  'redlock.released': / refused\b/,
+  'redlock.lost': /lock lost /i,
+  'redlock.gone': / gone .*withLock/,
+  'redlock.forced': / forced .* holder .*forceRelease/,
+  'redlock.failed': /acquire/,
 };
 
 describe('The events of a lock, from a healthy run to the loss of the quorum', function () {
@@ -139,10 +139,10 @@ describe('The events of a lock, from a healthy run to the loss of the quorum', f
       const [level] = codeIn(row['Log level'] ?? '');
       if (counter === '' || level === undefined) continue;
       const lines = logger.of(level).map((call) => call.findLast((part) => typeof part === 'string'));
-      expect(
-        lines.some((line) => LOG_MESSAGES[counter]?.test(String(line))),
-        `${level} for ${counter}`,
-      ).to.equal(true);
+      // The details of a fault, the counts and the times vary from run to run.
+      const texts = lines.map((line) => String(line).replace(/ \(.*|: [^:(]* \d.*/, ''));
+      const text = texts.findLast((each) => LOGGED_NAMES[counter]?.test(each))?.replace(/\d+ ms/, 'N ms');
+      expectWording(text, `${level} for ${counter}`);
     }
     const output = JSON.stringify([logger.calls, counters.calls]);
     for (const token of tokens) expect(output).not.to.contain(String(token).slice(0, 36));

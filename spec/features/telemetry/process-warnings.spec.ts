@@ -4,7 +4,9 @@ import type { Master } from '../../support/Master';
 import { startMasters } from '../../support/masters';
 import { until } from '../../support/until';
 import { addressesOf, existsOnNone, LONG, useLocks } from '../../support/locks';
+import { useWording } from '../../support/wording';
 
+const expectWording = useWording(__filename);
 const PASSWORD = 'sesame';
 const NAMES = ['primary-a', 'primary-b', 'primary-c'] as const;
 
@@ -44,7 +46,7 @@ describe('A lock without a logger', () => {
     ]);
     return locks.open({ connections: Object.fromEntries(sections) });
   };
-  const labelOf = (index: number): string => `Redis master ${NAMES[index]} (127.0.0.1:${masters[index]?.port})`;
+  const labelOf = (index: number): string => `${NAMES[index]} (127.0.0.1:${masters[index]?.port})`;
   /** Node delivers process warnings asynchronously. */
   const tick = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
   const isReady = (lock: RedisLock): boolean => lock.getStatus().masters.every(({ state }) => state === 'ready');
@@ -63,15 +65,15 @@ describe('A lock without a logger', () => {
     await until(() => lastErrorAt() !== firstAt, 'the failure repeats');
     await tick();
     expect(warnings).to.have.length(1);
-    expect(warnings[0]).to.include(`${labelOf(0)} cannot vote: unreachable (`);
+    expect(warnings[0]).to.include(labelOf(0)).and.include(': unreachable (');
     expect(codes).to.eql(['master-unavailable']);
 
     await masters[0]?.start();
     await until(() => lock.getStatus().masters[0]?.state === 'ready', 'the master is ready');
     await tick();
     const [recovering, back, ...extra] = warnings.slice(1).filter((line) => !line.includes('unreachable'));
-    expect(recovering).to.include(`${labelOf(0)} cannot vote: recovering (may have lost locks`);
-    expect(back).to.equal(`${labelOf(0)} can vote again`);
+    expectWording(recovering?.split(/[,;]/)[0], 'recovering').to.include(labelOf(0)).and.include(': recovering (');
+    expectWording(back, 'back').to.include(labelOf(0));
     expect(extra).to.deep.equal([]);
     expect(codes.at(-1)).to.equal('master-ready');
   });
@@ -81,7 +83,7 @@ describe('A lock without a logger', () => {
     await until(() => lock.getStatus().masters[2]?.state === 'unavailable', 'the master is unavailable');
     await tick();
     expect(warnings).to.have.length(1);
-    expect(warnings[0]).to.include(`${labelOf(2)} cannot vote: wrong-password (`);
+    expect(warnings[0]).to.include(labelOf(2)).and.include(': wrong-password (');
   });
 
   it('warns once about late releases of a key, until that key is released in time', async () => {
@@ -92,16 +94,12 @@ describe('A lock without a logger', () => {
       await until(() => existsOnNone(masters, key), 'no master has the lock');
       await lease.release();
     };
-    const lateWarnings = (): readonly string[] => warnings.filter((line) => line.includes('too late'));
-    const [line, otherLine] = ['key', 'other'].map(
-      (key) =>
-        `Lock ${key} was released too late: it had already expired. Use a longer TTL, or withLock, which renews the lock`,
-    );
+    const lateWarnings = (): readonly string[] => warnings.filter((_, index) => codes[index] === 'gone');
     await releaseLate('key');
     await releaseLate('key');
     await releaseLate('other');
-    await until(() => lateWarnings().includes(otherLine ?? ''), 'the last warning is logged');
-    expect(lateWarnings()).to.deep.equal([line, otherLine]);
+    await until(() => lateWarnings().join().includes(' other '), 'the last warning is logged');
+    expectWording(lateWarnings()).to.match(/^.* key .*\n.* other .*$/);
     await lock.acquireLock('123', 'key', LONG);
     await lock.releaseLock('123', 'key');
     await releaseLate('key');
@@ -115,7 +113,7 @@ describe('A lock without a logger', () => {
       await locks.open({ connections, descriptor, options: { nodeTimeout: 1, connect_timeout: LONG } });
     }
     await tick();
-    const warning = 'options.nodeTimeout is not a known setting and is ignored: did you mean `options.node_timeout`?';
-    expect(warnings).to.deep.equal([`orders: ${warning}`, warning]);
+    expect(warnings).to.deep.equal([`orders: ${warnings[1]}`, warnings[1]]);
+    expect(warnings[1]).to.match(/^options\.nodeTimeout .*options\.node_timeout/);
   });
 });

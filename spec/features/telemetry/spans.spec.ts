@@ -190,7 +190,7 @@ describe('The OpenTelemetry spans', () => {
     await until(() => sdk.spans(HOLD).length === 1, 'the span has ended');
 
     expect(endings(HOLD)).to.eql(['lost LOCK_LOST']);
-    expect(warnings.filter((warning) => warning.includes('Lost lock'))).to.eql([]);
+    expect(warnings.filter((warning) => /\bkey\b/.test(warning))).to.eql([]);
   });
 
   it('end at close', async () => {

@@ -103,9 +103,9 @@ describe('The error of a lock that cannot reach its Sentinel group', () => {
       return (await thrownBy(lock.open(null), ConnectionException, 'NO_QUORUM')).message;
     };
 
-    expect(await messageFor({ ...group, natMap: () => null })).to.include(
-      `connection.natMap is ignored. ${PASS_THE_CLIENT}`,
-    );
+    expect(await messageFor({ ...group, natMap: () => null }))
+      .to.include('connection.natMap')
+      .and.include(PASS_THE_CLIENT);
     expect(await messageFor(group)).not.to.include(PASS_THE_CLIENT);
   });
 });

@@ -7,7 +7,9 @@ import { freePort } from '../../support/freePort';
 import { collectWarnings, GENEROUS_TIMEOUTS, LONG, useLocks } from '../../support/locks';
 import { RedisServer } from '../../support/RedisServer';
 import { removeFolder } from '../../support/removeFolder';
+import { useWording } from '../../support/wording';
 
+const expectWording = useWording(__filename);
 const pathOf = (file: string): string => join(__dirname, '../../support/certificates', file);
 
 describe('A client certificate that is replaced on disk', () => {
@@ -72,6 +74,6 @@ describe('A client certificate that is replaced on disk', () => {
     copyFileSync(pathOf('client.crt'), join(folder, 'client.crt'));
     await expectLockAfterReconnecting();
     expect(warnings).to.have.lengthOf(2);
-    expect(warnings[1]).to.include('do not match');
+    expectWording(warnings[1]);
   });
 });

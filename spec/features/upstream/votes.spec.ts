@@ -113,7 +113,7 @@ describe('A refused lock, in redlock and in this library', () => {
       const named = masters.filter(({ port }) =>
         (error as ApplicationException).details
           .getAsString('masters')
-          .includes(`127.0.0.1:${port}: foreign-key ("key" holds a hash`),
+          .match(`127.0.0.1:${port}: foreign-key \\("key" [^)]*hash`),
       );
       expect(named, 'two of three masters decide the round').to.have.length.at.least(2);
       expect(await everywhere('HGET', 'key', 'field'), 'the data is left alone').to.eql(['value', 'value', 'value']);

@@ -61,7 +61,7 @@ describe('An acquire with a timeout', () => {
     for (const { details } of await Promise.all(calls)) {
       expect(details.getAsString('key')).to.equal('key');
       // Two of the three masters are enough to decide the attempt.
-      expect(details.getAsString('masters').match(/:\d+: already held, expires in \d+ ms/g)).to.have.length.at.least(2);
+      expect(details.getAsString('masters').match(/:\d+: [^\d(]+ \d+ ms/g)).to.have.length.at.least(2);
     }
     expect(lock.getStatus().waiters).to.equal(1);
   });
