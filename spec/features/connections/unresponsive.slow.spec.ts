@@ -88,15 +88,15 @@ describe('An unresponsive master', () => {
     const lock = await open({ node_timeout: 1000 });
     const others = await Promise.all(masters.map((master) => MasterConnection.open(master)));
     const acquire = (index: number): Promise<boolean> => lock.tryAcquireLock('123', `key ${index}`, LONG);
-    // The first two commands are written immediately. The rest are written after a 1,000 ms stall, and answered 350 ms
-    // later.
+    // The first two commands are written immediately. The rest do not fill a part of a batch, so they are written after
+    // a 1,000 ms stall, and answered 350 ms later.
     const acquiring = [acquire(0), acquire(1)];
     blockEventLoop(250);
     const busy = others.map((second) => second.call('EVAL', BUSY, 0, 1100));
-    for (let index = 2; index < 20; index += 1) acquiring.push(acquire(index));
+    for (let index = 2; index < 10; index += 1) acquiring.push(acquire(index));
     blockEventLoop(750);
 
-    expect(await Promise.all(acquiring)).to.eql(Array(20).fill(true));
+    expect(await Promise.all(acquiring)).to.eql(Array(10).fill(true));
     expect(lock.getStatus().masters.map(({ lastError }) => lastError)).to.eql([null, null, null]);
     await Promise.all(busy);
     for (const second of others) second.close();

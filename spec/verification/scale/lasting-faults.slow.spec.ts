@@ -7,7 +7,7 @@ import { startServers } from '../../support/masters';
 import { TcpProxy } from '../../support/TcpProxy';
 import { GENEROUS_TIMEOUTS } from '../../support/timeouts';
 import { forkTypescript, QUIET } from '../../support/typescript';
-import { until } from '../../support/until';
+import { PATIENT_MS, until } from '../../support/until';
 import type { ServiceCost } from './countingService';
 
 /** The number of calls in each sample. Ten times as many lie between the early sample and the late one. */
@@ -71,7 +71,8 @@ describe('A call costs no more after ten times as many calls, while one of three
 
   function costOf(calls: number): Promise<ServiceCost> {
     return new Promise((resolve, reject) => {
-      service.once('message', resolve).once('exit', () => reject(new Error('the service has exited')));
+      const onExit = (): void => reject(new Error('the service has exited'));
+      service.once('exit', onExit).once('message', (cost: ServiceCost) => [service.off('exit', onExit), resolve(cost)]);
       service.send(calls);
     });
   }
@@ -89,7 +90,11 @@ describe('A call costs no more after ten times as many calls, while one of three
       expect(healthy.scripts, 'the counted scripts').to.be.at.least(3 * CALLS);
       expect(Math.max(...Object.values(late.work)), 'the counted work').to.be.at.least(CALLS);
       expect(between.failedCalls + late.failedCalls, 'the failed calls').to.be.at.most(MAX_STALLED_CALLS);
-      expect(late.keptLocks, 'the kept locks in memory').to.be.at.most(MAX_STALLED_CALLS);
+      // Each request to a slow master times out but may run, so its lock stays an orphan until that master catches up.
+      if (name === 'is slow') proxy.pass();
+      else expect(late.keptLocks, 'the kept locks in memory').to.be.at.most(MAX_STALLED_CALLS);
+      const areForgotten = async (): Promise<boolean> => (await costOf(0)).keptLocks <= MAX_STALLED_CALLS;
+      await until(areForgotten, 'the kept locks are forgotten long before their period ends', PATIENT_MS);
       // The late sample may be too short to include a pass. Each release that is not confirmed adds one deletion.
       const scripts = between.scripts + late.scripts - PASS.scripts * (between.passes + late.passes);
       expect(scripts / 11, 'the scripts of a sample').to.be.at.most(1.5 * healthy.scripts);
