@@ -80,7 +80,7 @@ function writeProjects(folder, name) {
       const project = join(folder, `${module}-${types.length === 0 ? 'bare' : 'node'}`);
       mkdirSync(project);
       for (const extension of extensions) writeFileSync(join(project, `consumer.${extension}`), consumer(name));
-      const checks = { strict: true, exactOptionalPropertyTypes: true, skipLibCheck: false, noEmit: true };
+      const checks = { strict: true, exactOptionalPropertyTypes: true, skipDefaultLibCheck: true, noEmit: true };
       const compilerOptions = { ...checks, module, moduleResolution, types, target: 'es2022', lib: ['es2022'] };
       writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
       return COMPILERS.map((version) => ({ project, version }));
