@@ -20,7 +20,7 @@ function countWrites(text: string): () => number {
   return () => write.args.filter(([data]) => typeof data === 'string' && data.includes(text)).length;
 }
 
-/** Concurrent calls make the connections expect many callers. The clock stands still, so that no turn seems long. */
+/** Concurrent calls make the connections expect many callers. The clock is frozen, so that no turn seems long. */
 async function makeBusy(lock: RedisLock, name = 'other'): Promise<void> {
   const nowMs = performance.now();
   const now = sinon.stub(performance, 'now').value(() => nowMs);
