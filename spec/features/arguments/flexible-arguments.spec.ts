@@ -8,7 +8,6 @@ import {
   DEFAULT_TTL_MS,
   LONG,
   thrownBy,
-  GENEROUS_TIMEOUTS,
   useLocks,
   useMasters,
 } from '../../support/locks';
@@ -22,10 +21,7 @@ describe('The arguments of a call', () => {
   const warnings: string[] = [];
   const open = (options: object = {}): Promise<RedisLock> => {
     warnings.length = 0;
-    return locks.open(
-      { connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ...options } },
-      collectWarnings(warnings),
-    );
+    return locks.open({ connections: addressesOf(masters), options }, collectWarnings(warnings));
   };
 
   it('may omit the context of open and close', async () => {

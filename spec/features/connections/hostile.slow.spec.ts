@@ -76,8 +76,7 @@ async function hold(lock: RedisLock, key: string, checker: HolderChecker, timeou
   await documented('hold', holding());
 }
 
-describe('A master that sends wrong replies', function () {
-  this.timeout(120_000);
+describe('A master that sends wrong replies', () => {
   const locks = useLocks();
   const masters = useMasters(3);
   let warnings: string[] = [];

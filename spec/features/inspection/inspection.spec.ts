@@ -11,7 +11,6 @@ import {
   setForeignLock,
   existsOnAll,
   thrownBy,
-  GENEROUS_TIMEOUTS,
   useLocks,
   useMasters,
   valuesOn,
@@ -182,7 +181,7 @@ describe('A forced release while the holder changes', () => {
     const newToken = tokenFactory('next');
     const lock = await locks.open({
       connections: addressesOf(masters),
-      options: { owner: 'first', ...GENEROUS_TIMEOUTS },
+      options: { owner: 'first' },
     });
     await lock.acquireLock(null, 'key', LONG);
     await until(() => existsOnAll(masters, 'key'), 'each master has the lock');

@@ -8,16 +8,7 @@ import {
 import { oncePer, type Lease, type Locker } from '../../../lib';
 import { remainingPeriodMs } from '../../../lib/recipes/RunMarker';
 import { until } from '../../support/until';
-import {
-  addressesOf,
-  existsOnAll,
-  existsOnNone,
-  thrownBy,
-  GENEROUS_TIMEOUTS,
-  useLocks,
-  useMasters,
-  valuesOn,
-} from '../../support/locks';
+import { addressesOf, existsOnAll, existsOnNone, thrownBy, useLocks, useMasters, valuesOn } from '../../support/locks';
 
 const PERIOD_MS = 60_000;
 
@@ -87,12 +78,10 @@ describe('A job that runs once per period', () => {
   it('passes on the errors of its callback, and rejects an invalid period', async () => {
     const mutex = host();
     await locks
-      .create({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS })
+      .create({ connections: addressesOf(masters) })
       .mutex('other')
       .acquire();
-    const other = locks
-      .create({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS })
-      .mutex('other', { timeout: 0 });
+    const other = locks.create({ connections: addressesOf(masters) }).mutex('other', { timeout: 0 });
 
     await thrownBy(
       oncePer(mutex, PERIOD_MS, () => other.acquire()),
@@ -225,7 +214,7 @@ describe('A job that runs once per period', () => {
       const { lock, result, end } = await startJob(retry);
       const impatient = locks.create({
         connections: addressesOf(masters),
-        options: { ...GENEROUS_TIMEOUTS, retries: 0 },
+        options: { retries: 0 },
       });
       const next = oncePer(impatient.mutex('job'), PERIOD_MS, job, retry);
       await until(async () => (await lock.inspect(null, 'job')).waiters.length === 1, 'the masters list the waiter');
@@ -235,18 +224,14 @@ describe('A job that runs once per period', () => {
     });
 
     it('runs on one reader at a time, and is recorded when it has succeeded', async () => {
-      const { read } = locks
-        .create({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS })
-        .readWriteLock('job');
+      const { read } = locks.create({ connections: addressesOf(masters) }).readWriteLock('job');
       const meanwhile = await oncePer(read, PERIOD_MS, async () => [await oncePer(read, PERIOD_MS, job, retry)], retry);
 
       expect([meanwhile, await oncePer(read, PERIOD_MS, job, retry)]).to.eql([[null], null]);
     });
 
     it('writes the run marker again if a reader has succeeded and its marker was deleted', async () => {
-      const { read } = locks
-        .create({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS })
-        .readWriteLock('job');
+      const { read } = locks.create({ connections: addressesOf(masters) }).readWriteLock('job');
       const deleteMarker = async (): Promise<void> => {
         await until(() => existsOnAll(masters, 'job redlock:once'), 'each master has the marker');
         await Promise.all(masters.map((master) => master.command('DEL', 'job redlock:once')));

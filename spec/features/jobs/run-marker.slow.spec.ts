@@ -9,7 +9,6 @@ import {
   collectWarnings,
   existsOnAll,
   existsOnNone,
-  GENEROUS_TIMEOUTS,
   LONG,
   thrownBy,
   useLocks,
@@ -29,7 +28,6 @@ describe('The run marker of a job', () => {
   const start = useCommand(() => urisOf(masters));
   const config = (servers: Parameters<typeof addressesOf>[0]): ConfigSource => ({
     connections: addressesOf(servers),
-    options: GENEROUS_TIMEOUTS,
   });
   const cutOff = async (lock: RedisLock): Promise<void> => {
     for (const proxy of proxies) {

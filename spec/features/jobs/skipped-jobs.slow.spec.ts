@@ -6,7 +6,6 @@ import {
   addressesOf,
   collectWarnings,
   existsOnAll,
-  GENEROUS_TIMEOUTS,
   LONG,
   thrownBy,
   useLocks,
@@ -45,7 +44,7 @@ describe('A job that nobody else runs', () => {
   /** Opens a lock whose leftovers last longer than any test, and waits until all of its masters can vote. */
   async function open(servers: Parameters<typeof addressesOf>[0] = masters, more: object = {}): Promise<RedisLock> {
     const counters = { increment: (name: string, by: number) => (counts[name] = (counts[name] ?? 0) + by) };
-    const options = { ...GENEROUS_TIMEOUTS, ttl: HOUR_MS, counters, ...more };
+    const options = { ttl: HOUR_MS, counters, ...more };
     const lock = await locks.open({ connections: addressesOf(servers), options }, collectWarnings(warnings));
     await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'all masters are ready');
     return lock;

@@ -3,21 +3,12 @@ import { InvalidStateException } from 'pip-services4-commons-node';
 import { campaign, oncePer, type Lease, type RedisLock } from '../../../lib';
 import { gate } from '../../support/gate';
 import { until } from '../../support/until';
-import {
-  addressesOf,
-  collectWarnings,
-  existsOnNone,
-  LONG,
-  thrownBy,
-  GENEROUS_TIMEOUTS,
-  useLocks,
-  useMasters,
-} from '../../support/locks';
+import { addressesOf, collectWarnings, existsOnNone, LONG, thrownBy, useLocks, useMasters } from '../../support/locks';
 
 describe('Closing with a drain', () => {
   const locks = useLocks();
   const masters = useMasters(3);
-  const config = () => ({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ttl: LONG } });
+  const config = () => ({ connections: addressesOf(masters), options: { ttl: LONG } });
   const open = (): Promise<RedisLock> => locks.open(config());
 
   for (const passesLease of [true, false]) {

@@ -3,20 +3,12 @@ import { ConflictException } from 'pip-services4-commons-node';
 import { campaign, type Lease, type RedisLock } from '../../../lib';
 import { gate } from '../../support/gate';
 import { until } from '../../support/until';
-import {
-  addressesOf,
-  collectWarnings,
-  LONG,
-  thrownBy,
-  GENEROUS_TIMEOUTS,
-  useLocks,
-  useMasters,
-} from '../../support/locks';
+import { addressesOf, collectWarnings, LONG, thrownBy, useLocks, useMasters } from '../../support/locks';
 
 describe('A nested call', () => {
   const locks = useLocks();
   const masters = useMasters(3);
-  const config = () => ({ connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, ttl: LONG } });
+  const config = () => ({ connections: addressesOf(masters), options: { ttl: LONG } });
   const expectLost = (call: Promise<unknown>): Promise<unknown> => thrownBy(call, ConflictException, 'LOCK_LOST');
 
   /** Forces the release of the lock, and makes the holder notice. */

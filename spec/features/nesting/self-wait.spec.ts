@@ -1,15 +1,7 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
 import { until } from '../../support/until';
-import {
-  addressesOf,
-  collectWarnings,
-  DEFAULT_TTL_MS,
-  GENEROUS_TIMEOUTS,
-  LONG,
-  useLocks,
-  useMasters,
-} from '../../support/locks';
+import { addressesOf, collectWarnings, DEFAULT_TTL_MS, LONG, useLocks, useMasters } from '../../support/locks';
 import { useWording } from '../../support/wording';
 
 const expectWording = useWording(__filename);
@@ -22,7 +14,7 @@ describe('A call without a time limit that waits for its own caller', () => {
 
   beforeEach(async () => {
     warnings = [];
-    const options = { ...GENEROUS_TIMEOUTS, retries: -1 };
+    const options = { retries: -1 };
     lock = await locks.open({ connections: addressesOf(masters), options }, collectWarnings(warnings));
   });
 

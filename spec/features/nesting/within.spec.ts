@@ -2,15 +2,7 @@ import { expect } from 'chai';
 import { ConfigException, ConflictException, InvalidStateException } from 'pip-services4-commons-node';
 import type { Lease } from '../../../lib';
 import { until } from '../../support/until';
-import {
-  addressesOf,
-  collectWarnings,
-  LONG,
-  thrownBy,
-  GENEROUS_TIMEOUTS,
-  useLocks,
-  useMasters,
-} from '../../support/locks';
+import { addressesOf, collectWarnings, LONG, thrownBy, useLocks, useMasters } from '../../support/locks';
 
 describe('A call within a lease', () => {
   const locks = useLocks();
@@ -253,16 +245,14 @@ describe('A call from inside withLock without `within`', () => {
   });
 
   it('can take a read lock inside a read lock', async () => {
-    const { read } = locks
-      .create({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS })
-      .readWriteLock('key');
+    const { read } = locks.create({ connections: addressesOf(masters) }).readWriteLock('key');
 
     expect(await read.withLock(() => read.withLock(callback))).to.equal(42);
   });
 
   it('names the call site of the enclosing withLock, in the error and in the warning', async () => {
     const warnings: string[] = [];
-    const config = { connections: addressesOf(masters), options: { ...GENEROUS_TIMEOUTS, retries: -1 } };
+    const config = { connections: addressesOf(masters), options: { retries: -1 } };
     const lock = await locks.open(config, collectWarnings(warnings));
     const key = lock.mutex('key', { ttl: LONG });
     const nest = async (): Promise<void> => {

@@ -17,9 +17,7 @@ interface Server {
   stop(): Promise<void>;
 }
 
-describe('A server that restricts scripts', function () {
-  this.timeout(120_000);
-
+describe('A server that restricts scripts', () => {
   const locks = useLocks();
   const running: Server[] = [];
   let warnings: string[] = [];

@@ -13,8 +13,7 @@ const INDEX = `redlock:waiting:${READER_EXPIRIES}`;
 /** Enough readers for the masters to build a reader index. */
 const READERS = 50;
 
-describe('Many readers of a key', function () {
-  this.timeout(120_000);
+describe('Many readers of a key', () => {
   const masters = useMasters(3);
   const locks = useLocks();
   const connections = (): ReturnType<typeof addressesOf> => addressesOf(masters);

@@ -1,14 +1,6 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
-import {
-  addressesOf,
-  collectWarnings,
-  existsOnAll,
-  GENEROUS_TIMEOUTS,
-  LONG,
-  useLocks,
-  useMasters,
-} from '../../support/locks';
+import { addressesOf, collectWarnings, existsOnAll, LONG, useLocks, useMasters } from '../../support/locks';
 import type { Master } from '../../support/Master';
 import { useSlowRecoveries } from '../../support/slowRecoveries';
 import { until } from '../../support/until';
@@ -30,7 +22,7 @@ describe('A recovering master that other instances also use', function () {
   const waitForState = (lock: RedisLock, state: string, ...indexes: readonly number[]): Promise<void> =>
     until(() => indexes.every((index) => stateOf(lock, index) === state), `masters ${indexes.join()} are ${state}`);
   const openThree = async (options: object, warnings: string[] = []): Promise<RedisLock> => {
-    const config = { connections: three(), options: { ...GENEROUS_TIMEOUTS, ...options } };
+    const config = { connections: three(), options };
     const lock = await locks.open(config, collectWarnings(warnings));
     await waitForState(lock, 'ready', 0, 1, 2);
     return lock;
@@ -50,10 +42,7 @@ describe('A recovering master that other instances also use', function () {
   for (const [description, configOf] of Object.entries(OTHER_LOCKS)) {
     const openOther = async (): Promise<RedisLock> => {
       const { connections, options = {} } = configOf() as { readonly connections: object[]; readonly options?: object };
-      const lock = await locks.open(
-        { connections, options: { ...GENEROUS_TIMEOUTS, ...options } },
-        collectWarnings([]),
-      );
+      const lock = await locks.open({ connections, options }, collectWarnings([]));
       expect(await lock.tryAcquireLock('123', `of another lock ${Math.random()}`, LONG)).to.equal(true);
       return lock;
     };

@@ -15,8 +15,7 @@ local keys = redis.call('keys', '*${EXHAUSTED_INFIX}${PERMITS}')
 for _, key in ipairs(keys) do redis.call('pexpire', key, ${LONG}) end
 return #keys`;
 
-describe('A semaphore with many permits', function () {
-  this.timeout(120_000);
+describe('A semaphore with many permits', () => {
   const masters = useMasters(3);
   const locks = useLocks();
   const open = locks.opener(masters);

@@ -7,9 +7,7 @@ import { until } from '../../support/until';
 const NAMES = ['a', 'b', 'c'] as const;
 
 /** `SENTINEL REMOVE` followed by `MONITOR` moves a group to another server, and resets its configuration epoch to 0. */
-describe('A group that is removed from the Sentinels and monitored again after a failover', function () {
-  this.timeout(120_000);
-
+describe('A group that is removed from the Sentinels and monitored again after a failover', () => {
   const locks = useLocks();
   let servers: readonly RedisServer[] = [];
   let sentinel: SentinelServer;

@@ -2,15 +2,7 @@ import { expect } from 'chai';
 import { ConflictException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../../lib';
 import { RESERVED_PREFIX } from '../../../lib/storage/constants';
-import {
-  GENEROUS_TIMEOUTS,
-  LONG,
-  setForeignLock,
-  thrownBy,
-  useLocks,
-  useMasters,
-  useProxies,
-} from '../../support/locks';
+import { LONG, setForeignLock, thrownBy, useLocks, useMasters, useProxies } from '../../support/locks';
 import { startServers } from '../../support/masters';
 import { inBackground, NO_POLLING, untilWaiting } from '../../support/waiting';
 
@@ -18,7 +10,7 @@ describe('A waiter that is far from the masters', () => {
   const locks = useLocks();
   const masters = useMasters(3, startServers);
   const proxies = useProxies(masters);
-  const open = locks.opener(proxies, GENEROUS_TIMEOUTS);
+  const open = locks.opener(proxies);
 
   /** An instance joins the wait queues with its first attempt only if it has waited before. */
   async function waitForAnotherKey(lock: RedisLock): Promise<void> {

@@ -2,15 +2,7 @@ import { expect } from 'chai';
 import { createSandbox } from 'sinon';
 import type { RedisLock } from '../../../lib';
 import { Rounds } from '../../../lib/quorum/Rounds';
-import {
-  addressesOf,
-  existsOnAll,
-  GENEROUS_TIMEOUTS,
-  LONG,
-  useLocks,
-  useMasters,
-  useProxies,
-} from '../../support/locks';
+import { addressesOf, existsOnAll, LONG, useLocks, useMasters, useProxies } from '../../support/locks';
 import { acquireEverywhere, inBackground, NO_POLLING, promptly, untilWaiting } from '../../support/waiting';
 import { until } from '../../support/until';
 
@@ -22,10 +14,7 @@ describe('A caller that finds a key free while another caller has been waiting f
   afterEach(() => sandbox.restore());
 
   /** Opens an instance that has already waited once, so that even its first attempt joins the wait queue. */
-  const open = async (
-    options: object = GENEROUS_TIMEOUTS,
-    endpoints: readonly { port: number }[] = masters,
-  ): Promise<RedisLock> => {
+  const open = async (options: object = {}, endpoints: readonly { port: number }[] = masters): Promise<RedisLock> => {
     const [holder, lock] = [
       await locks.open({ connections: addressesOf(masters) }),
       await locks.open({ connections: addressesOf(endpoints), options }),

@@ -6,8 +6,7 @@ import { codeIn, PAGES, ROOT, tableOf } from '../../support/pages';
 
 const PAGE = PAGES.find(({ file }) => file === 'docs/api.md')?.text ?? '';
 
-describe('The index of the API', function () {
-  this.timeout(120_000);
+describe('The index of the API', () => {
   let checker: ts.TypeChecker;
   let exported: readonly ts.Symbol[];
 

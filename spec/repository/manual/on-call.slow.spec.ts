@@ -45,7 +45,7 @@ describe('The output in the runbook', function () {
   });
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  const open = locks.opener(masters, GENEROUS_TIMEOUTS);
+  const open = locks.opener(masters);
 
   /** Removes what differs between two runs: ports, times, and the widths of the columns that contain them. */
   const normalize = (text: string): string =>

@@ -50,14 +50,7 @@ function checkRun(project, file, text) {
 
 /** Runs programs against temporary masters. `runBundles.ts` describes the options. */
 function runWithMaster(...programs) {
-  run(
-    ROOT,
-    process.execPath,
-    '--require',
-    'tsx/cjs',
-    join(ROOT, 'spec/repository/package', 'runBundles.ts'),
-    ...programs,
-  );
+  run(ROOT, process.execPath, '--require', 'tsx/cjs', join(import.meta.dirname, 'runBundles.ts'), ...programs);
 }
 
 function checkApplication(project, name, ...nodeOptions) {
@@ -105,7 +98,7 @@ async function checkPackage(folder) {
   await check('it loads with require', () => checkRun(project, 'consumer.cjs', COMMONJS));
   await check('it loads with import, by name', () => checkRun(project, 'consumer.mjs', ESM));
   await check('it takes a lock in memory', () =>
-    checkRun(project, 'memoryLock.mjs', readFileSync(join(ROOT, 'spec/repository/package', 'memoryLock.mjs'), 'utf8')),
+    checkRun(project, 'memoryLock.mjs', readFileSync(join(import.meta.dirname, 'memoryLock.mjs'), 'utf8')),
   );
   await check('it installs the command redlock', () =>
     demand(run(project, join('node_modules', '.bin', 'redlock'), '--help').startsWith('redlock run KEY'), 'no usage'),

@@ -60,7 +60,7 @@ async function checkPipServices(folder) {
   await check('it installs alongside the framework', () => installFramework(project, [library, ...given]));
   for (const name of FRAMEWORK) console.log(`        ${name} ${versionIn(project, name)}`);
   await check("it has the types of the framework's interfaces", () => checkTypes(project));
-  const runner = join(ROOT, 'spec/repository/package', 'stopContainers.ts');
+  const runner = join(import.meta.dirname, 'stopContainers.ts');
   const report = await check("the manual's containers lock, and are safe to stop during a job", () =>
     run(ROOT, process.execPath, '--require', 'tsx/cjs', runner, project),
   );

@@ -18,7 +18,7 @@ const RUNTIMES = [OLDEST, NEWEST_NODE, 'bun@1', 'deno@2'];
 /** @param runtimes the project in which the runtimes are installed */
 function runContract(project, runtimes, { requested, binary, options }) {
   const command = [join(runtimes, 'node_modules', ...binary), ...options, 'contract.mjs'];
-  const runner = join(ROOT, 'spec/repository/package', 'runContract.ts');
+  const runner = join(import.meta.dirname, 'runContract.ts');
   return run(ROOT, process.execPath, '--require', 'tsx/cjs', runner, requested, project, ...command);
 }
 
@@ -34,7 +34,7 @@ async function checkRuntimes(folder) {
   const ioredis = `ioredis@${minVersion(dependencies.ioredis)}`;
   await check(`the tarball installs alongside ${ioredis}`, () => install(oldestProject, tarball, ioredis));
   for (const directory of [project, oldestProject]) {
-    copyFileSync(join(ROOT, 'spec/repository/package', 'contract.mjs'), join(directory, 'contract.mjs'));
+    copyFileSync(join(import.meta.dirname, 'contract.mjs'), join(directory, 'contract.mjs'));
   }
   // Keep the runtimes' caches in the temporary directory, so that they are removed with it.
   process.env.DENO_DIR = join(folder, 'deno');
