@@ -46,7 +46,7 @@ describe('Warnings about a TTL', () => {
     const lock = await open({ node_timeout: 30_000 });
     await oncePer(lock.mutex('job', { ttl: 60_000 }), 20_000, () => {});
     expect(warnings).to.have.length(1);
-    expectWording(warnings).to.include('period');
+    expectWording(warnings[0]?.replace(/\d+ ms/, 'N ms')).to.include('period');
 
     await lock.acquireLock('123', 'short', 50_000);
     expect(warnings).to.have.length(2);
