@@ -63,25 +63,19 @@ export class OrphanCleaner {
    * Deletes the orphans, including those that are added in the meantime. The caller makes the master ready in the same
    * tick as the last check.
    *
-   * Unlikely locks that are added during a pass do not cause another. When all masters return from a hang together,
-   * each reports its deletions to the others as such locks, which would prolong the outage by further round trips.
-   *
    * @throws MasterError if the master cannot be used
    */
   async deleteBeforeReady(): Promise<void> {
     // A lasting rejection leaves any number of possible copies, which must not hold up the vote.
     this.locks.queueRejected(Infinity, RETRIES_PER_PASS);
     for (let pass = 1; pass <= MAX_PASSES_BEFORE_READY; pass += 1) {
-      const deleted = this.#runPass(false);
-      // The pass has taken its batch of unlikely locks by now.
-      const hasBacklog = this.locks.hasUnlikely;
-      await deleted.catch((error: MasterError) => {
+      await this.#runPass(false).catch((error: MasterError) => {
         // An error about one lock's keys, such as an ACL denial, does not stop the master from voting on other locks.
         if (isKeySpecific(error.message)) return;
         this.#hasFailedBeforeVote = true;
         throw error;
       });
-      if (this.locks.size === 0 && !hasBacklog) break;
+      if (!this.locks.hasDue) break;
     }
     this.#hasFailedBeforeVote = false;
   }

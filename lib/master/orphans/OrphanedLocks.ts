@@ -40,8 +40,6 @@ export interface OrphanedLock {
 export interface DueOrphan extends OrphanedLock {
   /** How long the master may keep the lock. */
   readonly ttlMs: number;
-  /** Changes whenever the token is added again, unless it is added as an unlikely copy. */
-  readonly generation: number;
 }
 
 /**
@@ -109,7 +107,6 @@ export class OrphanedLocks {
   };
   readonly #index = new OrphanIndex<Entry>();
   #bytes = 0;
-  #lastGeneration = 0;
   #lastSweepMs = -Infinity;
   #sweepAtBytes = FIRST_SWEEP_BYTES;
 
@@ -163,7 +160,6 @@ export class OrphanedLocks {
       isReleased,
       source,
       isCopy: orphan.isCopy === true && existing?.isCopy !== false,
-      generation: orphan.isUnlikely === true && existing !== undefined ? existing.generation : ++this.#lastGeneration,
       ttlMs: Math.max(existing?.ttlMs ?? 0, ttlMs),
       expiresAtMs: Math.max(existing?.expiresAtMs ?? 0, hasRun ? performance.now() + ttlMs : Infinity),
       bytes,
@@ -205,17 +201,10 @@ export class OrphanedLocks {
     return due;
   }
 
-  /**
-   * Forgets a deleted lock, but keeps what was added for its token while the deletion was in flight.
-   *
-   * If that was only an unlikely copy, only the copy remains. The deletion of the lock itself reports such a copy to
-   * the other masters, so masters whose deletions overlap would otherwise keep making each other repeat them.
-   */
-  markDeleted(orphan: DueOrphan): void {
+  /** Forgets a deleted lock, unless its token was added again while the deletion was in flight. */
+  markDeleted(orphan: OrphanedLock): void {
     const entry = this.#entries.get(orphan.token);
-    if (entry?.generation !== orphan.generation) return;
-    this.#remove(entry);
-    if (entry !== orphan) this.add({ ...entry, isCopy: true, isUnlikely: true }, entry.ttlMs, true);
+    if (entry === orphan) this.#remove(entry);
   }
 
   /** Moves a lock to the end, so that one whose deletion keeps failing does not hold up the rest. */

@@ -118,25 +118,6 @@ describe('An orphaned lock on a master that cannot delete it yet', () => {
     await until(async () => (await masters[2]?.command('DBSIZE')) === 1, 'only the guard record is left');
   });
 
-  it('is deleted only once more for each other master that has it, although their deletions overlap', async () => {
-    // Without the restart guard, an idle process has no heartbeat, whose scripts would be counted too.
-    const lock = await open({ restart_guard: 0 });
-    await lock.acquireLock('123', 'key', LONG);
-    await until(isEverywhere, 'every master has the lock');
-    const requireReplicas = (count: number): Promise<unknown> =>
-      Promise.all(masters.map((master) => master.command('CONFIG', 'SET', 'min-replicas-to-write', count)));
-    await requireReplicas(1);
-    for (const proxy of proxies) proxy.delay(100);
-    const [release] = await Promise.allSettled([lock.releaseLock('123', 'key')]);
-    await requireReplicas(0);
-    expect(release).to.have.nested.property('reason.code', 'NO_QUORUM');
-    await until(isNowhere, 'no master has the lock');
-    const before = await callsOf('evalsha');
-    await sleep(1_500);
-
-    expect((await callsOf('evalsha')) - before).to.be.at.most(masters.length - 1);
-  });
-
   describe('because it rejects the deletion', () => {
     afterEach(() => Promise.all(masters.map((master) => master.command('ACL', 'DELUSER', 'app'))));
 

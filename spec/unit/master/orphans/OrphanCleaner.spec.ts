@@ -49,28 +49,6 @@ describe('An orphaned lock', () => {
     expect(script.callCount).to.equal(1000);
   });
 
-  for (const { title, isUnlikely, state } of [
-    { title: 'before the vote', isUnlikely: false, state: 'unavailable' },
-    { title: 'after the vote if it is only a possible copy', isUnlikely: true, state: 'ready' },
-  ]) {
-    it(`that is added during the deletions of a reconnection is deleted ${title}`, async () => {
-      const { master, script, clock } = stubbed();
-      const late = { token: 'late', keys: ['key'], isReleased: () => true, source: releasedLock(), isUnlikely };
-      const states: string[] = [];
-      script.callsFake(async () => {
-        states.push(master.state.kind);
-        await Promise.resolve();
-        if (states.length === 1) master.orphans.add(late, LONG, true);
-        return 1;
-      });
-      stubbed().addOrphan();
-      await stubbed().reconnect();
-      await clock.tickAsync(1_000);
-
-      expect(states).to.eql(['unavailable', state]);
-    });
-  }
-
   it("is deleted although an application's test has removed the fake timer that was meant to do so", async () => {
     const { script, clock } = stubbed();
     // The real clock is ahead of the fake one by the age of this process, which must not make the orphan expire.

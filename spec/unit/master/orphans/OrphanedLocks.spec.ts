@@ -95,31 +95,6 @@ describe('OrphanedLocks', () => {
     expect(tokensOf(orphans)).to.deep.equal(['a']);
   });
 
-  describe('that another master reports as a possible copy while their deletion is in flight', () => {
-    const copy = (): OrphanedLock => ({ ...orphan('a'), isCopy: true, isUnlikely: true });
-
-    function deleteWhileAdding(...additions: readonly OrphanedLock[]): OrphanedLocks {
-      const orphans = new OrphanedLocks();
-      orphans.add(orphan('a'), TTL_MS, false);
-      const inFlight = orphans.nextDue(1);
-      for (const addition of additions) orphans.add(addition, TTL_MS, true);
-      for (const due of inFlight) orphans.markDeleted(due);
-      return orphans;
-    }
-
-    it('remain only as that copy', () => {
-      const orphans = deleteWhileAdding(copy(), copy());
-      expect(tokensOf(orphans)).to.deep.equal([]);
-      orphans.queueUnlikely(1);
-      expect(orphans.nextDue(10).map(({ isCopy }) => isCopy)).to.deep.equal([true]);
-    });
-
-    it('remain due if the lock itself was added again too', () => {
-      const orphans = deleteWhileAdding(orphan('a'), copy());
-      expect(orphans.nextDue(10).map(({ isCopy }) => isCopy)).to.deep.equal([false]);
-    });
-  });
-
   it('are returned in the order in which they were added, up to a limit', () => {
     const orphans = new OrphanedLocks();
     for (const token of ['a', 'b', 'c']) orphans.add(orphan(token), TTL_MS, true);
