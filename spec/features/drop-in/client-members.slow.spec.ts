@@ -1,4 +1,5 @@
 /** The wait for an outage reads two undocumented members of the application's clients, which any release could rename. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import type { Cluster as ClusterClient } from 'ioredis';
 import { watchClients } from '../../../lib/compat/clientStates';
@@ -89,6 +90,8 @@ describe('A Cluster client of ioredis with commandTimeoutIncludesOfflineQueue', 
   after(async () => {
     for (const client of clients) client.disconnect();
     await server.stop();
+    // A client that was just connecting starts a timer for its `disconnectTimeout`, which would be reported as a leak.
+    await sleep(1);
   });
 
   it('ends the wait when it rejects a queued command, which it does not do with pipelining or a string', async () => {
