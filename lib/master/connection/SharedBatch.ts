@@ -1,10 +1,12 @@
 /**
  * Decides when the connections of one lock write the commands that they hold back (see `WriteBatcher`).
  *
- * They normally wait for the end of the turn of the event loop. Each request of an HTTP service has a callback, and so
- * a tick, of its own, and only a turn contains several.
+ * In a process that has just shown such a wait to be short, they wait for the end of the turn of the event loop. Each
+ * request of an HTTP service has a callback, and so a tick, of its own, and only a turn contains several. In any other
+ * process they wait only for the end of the tick. If it computes or blocks, a command would otherwise wait for one
+ * piece of work and its reply for the next, and if a script crashed, its last releases would never be sent.
  *
- * But once a command has been written, the others follow by the end of that tick. A release could otherwise be answered
+ * Once a command has been written, the others follow by the end of that tick. A release could otherwise be answered
  * while it is still held back for another master, or while the other releases of its tick are. If the caller then
  * exited or blocked, those locks would stay.
  */
@@ -12,29 +14,33 @@
 import { atEndOfTick, atEndOfTurn } from '../../runtime/deferral';
 import { LostTimerGuard } from '../../runtime/lostTimers';
 
+/** A batch is *short* if the next one opens, or the turn ends, within this time. */
+const SHORT_BATCH_MS = 10;
+
 /**
- * After a longer turn, batches end with their tick until a turn is short again. In a process that computes in chunks,
- * an acquire would otherwise wait for one chunk and its reply for the next, so that every grant could be too late.
+ * Batches wait for the turn only after this many short ones in a row. One is not enough, because a worker that blocks
+ * in each job has a few short batches between its jobs. Counting whole turns instead would stop the batching of a
+ * service on an overloaded host, which is descheduled every few turns.
  */
-const MAX_TURN_MS = 100;
+const MIN_SHORT_BATCHES = 8;
 
 export class SharedBatch {
   /** For each connection that holds commands back, the function that writes them. */
   readonly #flushes: (() => void)[] = [];
   #endsWithTick = false;
-  #lastTurnMs = 0;
+  #shortBatchCount = 0;
+  /** When the latest batch was opened; null once it has been counted. */
+  #openedMs: number | null = null;
   /** The callback that ends a batch can be lost like a timer, which would hold its commands back for ever. */
   readonly timerGuard = new LostTimerGuard(() => this.#end());
 
   /** Calls `flush` when the open batch ends. It opens one if necessary. */
   join(flush: () => void): void {
     if (this.#flushes.push(flush) > 1) return;
-    if (this.#endsWithTick || this.#lastTurnMs > MAX_TURN_MS) atEndOfTick(this.#end);
-    const openedMs = performance.now();
-    atEndOfTurn(() => {
-      this.#lastTurnMs = performance.now() - openedMs;
-      this.#end();
-    });
+    this.#countLatestBatch();
+    this.#openedMs = performance.now();
+    if (this.#endsWithTick || this.#shortBatchCount < MIN_SHORT_BATCHES) atEndOfTick(this.#end);
+    atEndOfTurn(this.#endTurn);
   }
 
   /** Makes the open batch, or else the next one, end with its tick. */
@@ -43,6 +49,18 @@ export class SharedBatch {
     this.#endsWithTick = true;
     if (this.#flushes.length > 0) atEndOfTick(this.#end);
   }
+
+  #countLatestBatch(): void {
+    if (this.#openedMs === null) return;
+    const isShort = performance.now() - this.#openedMs <= SHORT_BATCH_MS;
+    this.#shortBatchCount = isShort ? this.#shortBatchCount + 1 : 0;
+    this.#openedMs = null;
+  }
+
+  readonly #endTurn = (): void => {
+    this.#countLatestBatch();
+    this.#end();
+  };
 
   readonly #end = (): void => {
     for (const flush of this.#flushes.splice(0)) flush();

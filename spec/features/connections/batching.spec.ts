@@ -6,6 +6,7 @@ import type { RedisLock } from '../../../lib';
 import { blockEventLoop } from '../../support/block';
 import { TIMERS, useFakeTimerScope } from '../../support/fakeTimers';
 import { existsOnAll, existsOnNone, LONG, useLocks, useMasters, useProxies } from '../../support/locks';
+import { makeBusy } from '../../support/makeBusy';
 import { until } from '../../support/until';
 
 /** Runs each function in a callback, and so in a tick, of its own. All of them run in one turn of the event loop. */
@@ -18,15 +19,6 @@ function countWrites(text: string): () => number {
   const write = sinon.spy(Socket.prototype, 'write');
   // A proxy in this process forwards the same text, but as a buffer.
   return () => write.args.filter(([data]) => typeof data === 'string' && data.includes(text)).length;
-}
-
-/** Concurrent calls make the connections expect many callers. The clock is frozen, so that no turn seems long. */
-async function makeBusy(lock: RedisLock, name = 'other'): Promise<void> {
-  const nowMs = performance.now();
-  const now = sinon.stub(performance, 'now').value(() => nowMs);
-  await Promise.all(Array.from({ length: 10 }, (_, index) => lock.tryAcquireLock(null, `${name} ${index}`, LONG)));
-  await endOfTurn();
-  now.restore();
 }
 
 for (const size of [1, 3]) {

@@ -13,13 +13,18 @@ describe('WriteBatcher', () => {
   let nowMs = 0;
 
   afterEach(() => restore());
-  beforeEach(() => {
+  beforeEach(async () => {
     stub(performance, 'now').callsFake(() => nowMs);
     written = [];
     hasSingleMaster = true;
     socket = { destroyed: false, write: (text) => written.push(text) };
     sharedBatch = new SharedBatch();
     batcher = new WriteBatcher(sharedBatch, () => {});
+    // Batches wait for the turn only after eight short ones.
+    for (let count = 0; count < 8; count += 1) {
+      sharedBatch.join(() => {});
+      await nextTick();
+    }
   });
 
   function send(...commands: readonly string[]): void {
@@ -145,15 +150,47 @@ describe('WriteBatcher', () => {
     expect([written, batcher.lastBatchHadSeveral]).to.eql([['a', 'bc'], true]);
   });
 
-  it('does not wait for the turn while turns are long, as in a process that computes in chunks', async () => {
-    const writtenBeforeChunk: number[] = [];
-    for (const chunkMs of [100, 1_000, 1_000, 0, 0]) {
+  /** Sends one command before each chunk of work, and returns whether it was written before that chunk began. */
+  async function areWrittenBefore(chunksMs: readonly number[]): Promise<readonly boolean[]> {
+    const results: boolean[] = [];
+    for (const chunkMs of chunksMs) {
       written = [];
-      setImmediate(() => [writtenBeforeChunk.push(written.length), (nowMs += chunkMs)]);
+      setImmediate(() => [results.push(written.length > 0), (nowMs += chunkMs)]);
       send('a');
       await nextTick();
     }
+    return results;
+  }
+  const eight = <T>(value: T): T[] => Array.from({ length: 8 }, () => value);
 
-    expect(writtenBeforeChunk).to.eql([0, 0, 1, 1, 0]);
+  it('does not wait for the turn in the first eight batches of a process', async () => {
+    batcher = new WriteBatcher(new SharedBatch(), () => {});
+
+    expect(await areWrittenBefore([...eight(0), 0])).to.eql([...eight(true), false]);
   });
+
+  it('does not wait for the turn for eight batches after a wait of more than 10 ms', async () => {
+    expect(await areWrittenBefore([10, 11, ...eight(0), 0])).to.eql([false, false, ...eight(true), false]);
+  });
+
+  it('does not count the time for which the process was idle after a turn', async () => {
+    nowMs += 1_000;
+
+    expect(await areWrittenBefore([0, 0])).to.eql([false, false]);
+  });
+
+  for (const [callbackMs, expected] of [
+    [10, 8],
+    [11, 12],
+  ] as const) {
+    it(`writes ${expected} of 12 batches within a turn whose callbacks take ${callbackMs} ms each`, async () => {
+      batcher = new WriteBatcher(new SharedBatch(), () => {});
+      for (let count = 0; count < 12; count += 1) setImmediate(() => [(nowMs += callbackMs), send('a')]);
+      await nextTick();
+      const writtenInTurn = written.length;
+      await nextTick();
+
+      expect([writtenInTurn, written.join('').length]).to.eql([expected, 12]);
+    });
+  }
 });
