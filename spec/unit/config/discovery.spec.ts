@@ -164,7 +164,17 @@ describe('Discovery', () => {
     expect(error.details.getAsString('connections')).to.equal('x.1, y');
   });
 
-  it('counts equal results once, and warns because a master may be missing', async () => {
+  for (const answers of [['aaa'], ['abca'], ['a', 'aaa'], ['aaa', 'bc'], ['aa', 'aa']]) {
+    it(`refuses an address that one component repeats, in the answers ${answers.join(' and ')}`, async () => {
+      const discoveries = answers.map(
+        (hosts) => new Discovery({ k: [...hosts].map((host) => connection('host', host)) }),
+      );
+      const error = await configErrorOf(() => resolve({ discovery_key: 'k' }, ...discoveries));
+      expect([error.code, error.details.getAsString('address')]).to.eql(['DUPLICATE_MASTER', 'a:6379']);
+    });
+  }
+
+  it('counts equal results of several components once, and warns because a master may be missing', async () => {
     const source = { connection: { discovery_key: 'k' } };
     const one = new Discovery({ k: [connection('host', 'a', 'password', 'p'), connection('host', 'b')] });
     const other = new Discovery({ k: [connection('uri', 'redis://:p@a'), connection('host', 'B', 'zone', 'x')] });
