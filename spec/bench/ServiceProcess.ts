@@ -25,14 +25,14 @@ export interface ServiceSettings {
 export class ServiceProcess {
   private constructor(
     readonly name: ServiceSide,
-    private readonly child: Child,
+    private readonly child: Child<'cpu'>,
     private readonly sockets: readonly Socket[],
   ) {}
 
   /** Starts the service, connects to it, and warms it up. */
   static async start(settings: ServiceSettings, warmUpRequests = WARM_UP_REQUESTS): Promise<ServiceProcess> {
     const argument = JSON.stringify({ ...settings, masters: endpointsOf(settings.masters) });
-    const child = new Child(join(__dirname, 'serviceWorker.ts'), [argument]);
+    const child = new Child<'cpu'>(join(__dirname, 'serviceWorker.ts'), [argument]);
     const port = await child.nextMessage<number>();
     const sockets = Array.from({ length: LANES }, () => connect({ host: '127.0.0.1', port, noDelay: true }));
     await Promise.all(sockets.map((socket) => once(socket, 'connect')));
@@ -63,6 +63,12 @@ export class ServiceProcess {
       });
     await Promise.all(this.sockets.slice(0, inFlight).map(lane));
     return requests / ((performance.now() - startedMs) / 1000);
+  }
+
+  /** The user and system time that the service's process has used so far, in microseconds. */
+  async cpuMicros(): Promise<number> {
+    const { user, system } = await this.child.request<NodeJS.CpuUsage>('cpu');
+    return user + system;
   }
 
   async close(): Promise<void> {

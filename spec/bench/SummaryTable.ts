@@ -6,6 +6,8 @@ import { SERVICE_SIDES, type ServiceSide } from './messages';
 const TITLES = {
   busyService: `HTTP requests per second, ${LANES} in flight, loopback`,
   networkService: `HTTP requests per second, ${LANES} in flight, network`,
+  busyServiceCpu: `µs of the service's CPU per request, ${LANES} in flight, loopback`,
+  networkServiceCpu: `µs of the service's CPU per request, ${LANES} in flight, network`,
   lightService: `HTTP requests per second, ${FEW_LANES} in flight, loopback`,
   loopbackTime: 'µs per lock, one at a time, loopback',
   networkTime: 'µs per lock, one at a time, network',

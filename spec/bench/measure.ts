@@ -90,6 +90,11 @@ export async function interleaved<T extends Pick<Contender, 'name'>>(
     if (Math.floor(round / contenders.length) % 2 === 1) order.reverse();
     for (const contender of order) results.get(contender.name)?.push(await measure(contender));
   }
+  return figuresOf(results, baseline);
+}
+
+/** @param results for each contender, its result in each round */
+export function figuresOf(results: ReadonlyMap<string, readonly number[]>, baseline: string): readonly Figures[] {
   const base = results.get(baseline) ?? [];
   return [...results].map(([name, values]) => ({
     name,

@@ -1,4 +1,4 @@
-/** The process behind `ServiceProcess`. It serves HTTP on a free port, which it reports. */
+/** The process behind `ServiceProcess`. It serves HTTP on a free port, which it reports, and answers each message with its CPU time. */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { redisSemaphore, redlockUsing, withLock } from './contenders';
@@ -28,4 +28,5 @@ void CONTENDERS[name]().then((contender) => {
   });
   server.listen(0, '127.0.0.1', () => process.send?.((server.address() as AddressInfo).port));
 });
+process.on('message', () => process.send?.(process.cpuUsage()));
 process.once('disconnect', () => process.exit());

@@ -10,7 +10,7 @@ import { type Endpoint, endpointsOf } from './Endpoint';
 import { firstLockMs } from './firstLock';
 import { Fleet } from './Fleet';
 import { handOversMs, type Pair } from './handOver';
-import { FEW_LANES, type Figures, interleaved, LANES, median } from './measure';
+import { FEW_LANES, type Figures, figuresOf, interleaved, LANES, median } from './measure';
 import { BASELINE, LIBRARIES, type Library, SERVICE_SIDES, SIDES } from './messages';
 import { msPerSection } from './sections';
 import { type ServiceProcess, withServices } from './ServiceProcess';
@@ -21,6 +21,7 @@ import { grow, type WorkerProcess } from './WorkerProcess';
 /** A typical round trip within one data center. The titles of the table name it. */
 const DELAY_MS = 0.5;
 const HAND_OVERS_PER_ROUND = 80;
+const BUSY_REQUESTS = 2000;
 
 /** @param rounds is scaled down for each row, so that a run with the default of 60 takes about three minutes */
 export function benchSummary(runs: number, rounds: number, windowMs: number): Promise<void> {
@@ -55,19 +56,31 @@ async function printTable(runs: number, measureRun: (table: SummaryTable) => Pro
 }
 
 async function measureService(size: number, rounds: number, table: SummaryTable): Promise<void> {
-  const rates = (services: readonly ServiceProcess[], requests: number, inFlight: number) =>
-    interleaved(services, Math.ceil(rounds / 8), BASELINE, (service) => service.rate(requests, inFlight), 1);
+  const turns = Math.ceil(rounds / 8);
+  // On few cores, the rate also depends on the masters and on the load generator. The service's CPU time does so less.
+  const measureBusy = async (scenario: 'busyService' | 'networkService', services: readonly ServiceProcess[]) => {
+    const cpuTimes = new Map<string, number[]>(services.map(({ name }) => [name, []]));
+    const measure = async (service: ServiceProcess): Promise<number> => {
+      const beforeMicros = await service.cpuMicros();
+      const rate = await service.rate(BUSY_REQUESTS, LANES);
+      cpuTimes.get(service.name)?.push(((await service.cpuMicros()) - beforeMicros) / BUSY_REQUESTS);
+      return rate;
+    };
+    table.record(scenario, size, await interleaved(services, turns, BASELINE, measure, 1));
+    // The first measurement of each service was its warm-up.
+    for (const times of cpuTimes.values()) times.shift();
+    table.record(`${scenario}Cpu`, size, figuresOf(cpuTimes, BASELINE));
+  };
 
   await withMasters(size, (masters) =>
     withServices(SERVICE_SIDES, masters, async (services) => {
-      table.record('busyService', size, await rates(services, 2000, LANES));
-      table.record('lightService', size, await rates(services, 300, FEW_LANES));
+      await measureBusy('busyService', services);
+      const light = await interleaved(services, turns, BASELINE, (service) => service.rate(300, FEW_LANES), 1);
+      table.record('lightService', size, light);
     }),
   );
   await overNetwork(size, DELAY_MS, ({ endpoints }) =>
-    withServices(SERVICE_SIDES, endpoints, async (services) => {
-      table.record('networkService', size, await rates(services, 2000, LANES));
-    }),
+    withServices(SERVICE_SIDES, endpoints, (services) => measureBusy('networkService', services)),
   );
 }
 

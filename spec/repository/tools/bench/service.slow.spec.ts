@@ -22,4 +22,17 @@ describe("The benchmark's HTTP service", () => {
       await service.close();
     }
   });
+
+  it('reports CPU time that grows with its requests', async () => {
+    const service = await ServiceProcess.start({ name: 'redlock alone', masters }, 1);
+    try {
+      const beforeMicros = await service.cpuMicros();
+      await service.rate(500, 8);
+
+      // No machine serves an HTTP request with two calls to Redis in a microsecond.
+      expect((await service.cpuMicros()) - beforeMicros).to.be.above(500);
+    } finally {
+      await service.close();
+    }
+  });
 });
