@@ -23,7 +23,9 @@ export interface Refusal {
   readonly hasWaited: boolean;
 }
 
-export type PatientHooks = Pick<WaitPolicy, 'recoveryWaitMs' | 'onAttempt'> & { onRefused?: (seen: Refusal) => void };
+export type PatientHooks = Pick<WaitPolicy, 'recoveryWaitMs' | 'isRepeatedAfter' | 'onAttempt'> & {
+  onRefused?: (seen: Refusal) => void;
+};
 
 export class RefusalJudge implements Judge {
   #orphans: readonly (readonly OrphanedLock[])[] = [];

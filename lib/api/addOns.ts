@@ -62,6 +62,7 @@ export const healthIfOpen = (lock: Lock): Health | undefined => lock[LIFECYCLE].
  * or a job would be skipped in silence. A failure is not logged or counted, because the add-on may still try again.
  *
  * @param hooks `recoveryWaitMs` says how much longer even a single attempt may wait for a recovery in progress.
+ *   `isRepeatedAfter` says whether the add-on would repeat a single attempt, which is then throttled like a retry.
  *   `onAttempt` receives the result of every attempt, and `onRefused` the holders of a busy lock. With the latter, a
  *   lock that this process has released, but could not delete yet, does not count as a holder either
  */

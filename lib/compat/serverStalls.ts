@@ -25,7 +25,7 @@ export class ServerStallBudget {
 
   /** Whether an attempt failed only because of a stall, and will be repeated. */
   excuses(attempt: AttemptResult): boolean {
-    if (attempt.kind !== 'no-quorum' || this.#isSpent) return false;
+    if (attempt.kind !== 'no-quorum' || !this.outlasts(0)) return false;
     return attempt.masterVotes.some(({ vote }) => vote?.kind === 'none' && indicatesStall(vote.error));
   }
 
@@ -39,14 +39,15 @@ export class ServerStallBudget {
       try {
         return await operation();
       } catch (error) {
-        if (!this.#isSpent && isServerStall(error)) await sleep(POLL_INTERVAL_MS);
+        if (this.outlasts(0) && isServerStall(error)) await sleep(POLL_INTERVAL_MS);
         else if (!(await waitForRetry(error))) throw error;
       }
     }
   }
 
-  get #isSpent(): boolean {
-    return performance.now() - this.#startedMs >= this.timeoutMs;
+  /** Whether the call will still wait for a stalled server that many ms from now. */
+  outlasts(ms: number): boolean {
+    return performance.now() + ms - this.#startedMs < this.timeoutMs;
   }
 }
 

@@ -1,9 +1,10 @@
 /** The ways in which the processes of a fleet ask for their locks. */
 
 import { Redis } from 'ioredis';
-import { RedisLock, Redlock } from '../../lib';
+import { oncePer, RedisLock, Redlock } from '../../lib';
 
 const DEFAULT_TTL_MS = 30_000;
+const JOB_PERIOD_MS = 60_000;
 
 /** The key that many calls want. A single attempt may rightly be refused it. */
 export const POPULAR_KEY = 'popular';
@@ -37,7 +38,13 @@ export const CALLERS = {
       await lock.acquireLock(null, key, ttlMs);
       await releaseAfter(holdMs, lock, key);
     }),
-  'the drop-in class': dropInCaller,
+  'the drop-in class': (connections) => dropInCaller(connections, {}),
+  'the drop-in class without retries': (connections) => dropInCaller(connections, { retryCount: 0 }),
+  jobs: (connections) =>
+    facadeCaller(connections, {}, async (lock, { keys, holdMs }) => {
+      if ((await oncePer(lock.mutex(keys), JOB_PERIOD_MS, () => work(holdMs))) === null)
+        throw new Error('it was skipped');
+    }),
 } as const satisfies Record<string, (connections: Connections) => Caller>;
 
 export type CallerName = keyof typeof CALLERS;
@@ -63,9 +70,10 @@ function withLockCaller(connections: Connections, options: { readonly timeout?: 
   });
 }
 
-function dropInCaller(connections: Connections): Caller {
+function dropInCaller(connections: Connections, retrySettings: { readonly retryCount?: number }): Caller {
   const settings = { enableReadyCheck: false, disableClientInfo: true };
-  const redlock = new Redlock(connections.map((each) => new Redis({ ...each, ...settings }).on('error', () => {})));
+  const clients = connections.map((each) => new Redis({ ...each, ...settings }).on('error', () => {}));
+  const redlock = new Redlock(clients, retrySettings);
   return {
     run: async ({ keys, holdMs, ttlMs = DEFAULT_TTL_MS }) => {
       const lock = await redlock.acquire([...keys], ttlMs);

@@ -1,6 +1,6 @@
 /** The table of loads and events from which a fleet has to recover. */
 
-import { CALLERS, type CallerName } from './callers';
+import type { CallerName } from './callers';
 
 export type FleetEvent =
   | { readonly kind: 'hang'; readonly ms: number; readonly masters: number }
@@ -15,7 +15,7 @@ export type FleetEvent =
 
 export interface Cell {
   readonly masters: number;
-  /** The share of the masters' capacity that the calls would need if each took one acquire and one release. */
+  /** The share of the masters' capacity that the calls would need if each took one acquire and one release, and each job two of both. */
   readonly loadPercent: number;
   readonly event: FleetEvent;
   readonly caller: CallerName;
@@ -45,6 +45,15 @@ const SITUATIONS: readonly Pick<Cell, 'masters' | 'event'>[] = [
     event,
   })),
   { masters: 3, event: { kind: 'stop', ms: 30_000 } },
+];
+
+/** The callers that meet every situation. */
+const COMMON_CALLERS: readonly CallerName[] = [
+  'the default wait',
+  'a timeout of 5 s',
+  'single attempts',
+  '50 retries',
+  'the drop-in class',
 ];
 
 export const TYPICAL_CELL: Cell = { masters: 3, loadPercent: 40, event: hang(10_000, 3), caller: 'a timeout of 5 s' };
@@ -98,20 +107,39 @@ const SHORT_TTL_CELLS: readonly Cell[] = [1, 3].flatMap((masters) =>
   ),
 );
 
+/** These callers make single attempts, but repeat them during an outage. The drop-in class does so only on one server. */
+export const REPEATING_CELLS: readonly Cell[] = [
+  ...[1, 3].flatMap((masters) =>
+    [hang(2_000, masters), hang(10_000, masters), SPIKE].map((event): Cell => ({
+      masters,
+      loadPercent: 40,
+      event,
+      caller: 'jobs',
+    })),
+  ),
+  {
+    masters: 1,
+    loadPercent: 40,
+    event: hang(10_000, 1),
+    caller: 'the drop-in class without retries',
+    variant: 'twice as many processes',
+  },
+];
+
 /**
  * @param isWhole false gives each pair of situation and caller only one of the loads. The loads rotate, so that each
  *   situation and each caller still meets all of them
  */
 export function cells(isWhole: boolean): readonly Cell[] {
   const combinations = SITUATIONS.flatMap((situation, row) =>
-    (Object.keys(CALLERS) as CallerName[]).flatMap((caller, column) =>
+    COMMON_CALLERS.flatMap((caller, column) =>
       LOAD_PERCENTS.filter((_, index) => isWhole || index === (row + column) % LOAD_PERCENTS.length).map(
         (loadPercent) => ({ ...situation, caller, loadPercent }),
       ),
     ),
   );
   const special = [...IDLE_CELLS, BUSY_STALLING_CELL, ...SLOW_CELLS, ...LARGE_FLEET_CELLS, ...SHORT_TTL_CELLS];
-  return [...combinations, ...VARIANTS, ...special];
+  return [...combinations, ...VARIANTS, ...special, ...REPEATING_CELLS];
 }
 
 /** How soon after the end of the event, or after the start of one that lasts, the calls must succeed again. */

@@ -52,11 +52,15 @@ export function runCell(cell: Cell, seed: number): CellResult {
   for (let count = 0; count < processes; count += 1) fleet.addProcess(cell.caller);
 
   const callRate = variant === 'mostly renewals' ? load / 10 : load;
+  // A job takes two locks, its own and its run marker.
+  const locksPerCall = cell.caller === 'jobs' ? 2 : 1;
   // A held lock costs one script every 10 s, so twenty of them cost as much as one call a second.
   fleet.holdLocks(Math.max(10, Math.round(20 * (load - callRate))));
   let serial = 0;
   const offer: Offer = (forMs, rate = callRate) =>
-    fleet.offer(rate, forMs, (caller) => caller.run(jobOf(cell, `orders/${(serial += 1)}`, fleet.environment.random)));
+    fleet.offer(rate / locksPerCall, forMs, (caller) =>
+      caller.run(jobOf(cell, `orders/${(serial += 1)}`, fleet.environment.random)),
+    );
 
   offer(2_000);
   const earlier = [...runEvent(cell, fleet, offer), ...offer(recoveryLimitMs(cell))];

@@ -4,11 +4,13 @@
  */
 
 import { expect } from 'chai';
-import { type Cell, cells, describeCell } from './cells';
+import { type Cell, cells, describeCell, REPEATING_CELLS } from './cells';
 import { readResults } from './results';
 
-const isPlain = ({ event, variant }: Cell, ...kinds: readonly Cell['event']['kind'][]): boolean =>
-  variant === undefined && kinds.includes(event.kind);
+const isRepeating = (cell: Cell): boolean => REPEATING_CELLS.includes(cell);
+
+const isPlain = (cell: Cell, ...kinds: readonly Cell['event']['kind'][]): boolean =>
+  cell.variant === undefined && !isRepeating(cell) && kinds.includes(cell.event.kind);
 
 const isStalling = ({ event }: Cell): boolean => event.kind === 'repeated stall';
 
@@ -28,6 +30,7 @@ const GROUPS: readonly Group[] = [
   ['an event with an unusual workload', 78, 58, isUnusual],
   ['an event among locks with a short TTL', 99, 50, hasShortTtl],
   ['an event among 20 processes', 99, 82, ({ variant }) => variant === '20 processes'],
+  ['an event among callers that repeat single attempts', 99, 90, isRepeating],
   ['the stalls of a busy master', 90, 90, (cell) => isStalling(cell) && cell.loadPercent > 0],
   ['the stalls of an idle master', 100, 100, (cell) => isStalling(cell) && cell.loadPercent === 0],
   ['the start of a steady delay', 100, 78, (cell) => isPlain(cell, 'steady delay')],
