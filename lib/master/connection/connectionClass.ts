@@ -3,12 +3,24 @@
  * that this library extends, so a static import would throw even for `memory://`.
  */
 
+import { ConfigException } from 'pip-services4-commons-node';
+import { ErrorCode } from '../../contract/ErrorCode';
 import type { Connection } from './Connection';
 
 let loaded: typeof Connection | undefined;
 
+/** @throws BAD_CONNECTION if ioredis has been replaced by a mock */
 export function loadConnectionClass(): typeof Connection {
-  return (loaded ??= (require('./Connection') as { readonly Connection: typeof Connection }).Connection);
+  try {
+    return (loaded ??= (require('./Connection') as { readonly Connection: typeof Connection }).Connection);
+  } catch (error) {
+    // Extending a missing class throws a TypeError. Other errors, such as that of a missing file, explain themselves.
+    if ((error as Error).name !== 'TypeError') throw error;
+    const message =
+      'The lock cannot connect, because the package ioredis lacks a class that it needs, probably because a mock has ' +
+      'replaced it. In unit tests, give the lock a URI such as memory://test, or a client of ioredis-mock';
+    throw new ConfigException(null, ErrorCode.BAD_CONNECTION, message).withCause(error as Error);
+  }
 }
 
 /**

@@ -16,6 +16,8 @@ async function main(): Promise<void> {
   const secondLease = await new RedisLock(new RedisMock()).mutex('key').tryAcquire();
   await lease.release();
   console.log(secondLease === null ? 'one holder' : 'two holders');
+  const refused = new RedisLock('redis://127.0.0.1:1').mutex('key').acquire();
+  await refused.catch(({ code, message }: Error & { readonly code: string }) => console.log(code, message));
 }
 
 void main();
