@@ -12,7 +12,8 @@ describe('The subcommands for operators, on two empty masters', function () {
   const timeouts = { node_timeout: 1_500, connect_timeout: 3_000 };
   const start = useCommand(() => urisOf(masters), timeouts);
   const run = (...args: readonly string[]): Promise<Ended> => start(args).ended;
-  const ADVICE = /either new or has lost its data.* If the masters are new, .* If they have been in use, /;
+  const ADVICE =
+    /either new or has lost its data.* If the masters are new, .* If they have been in use, .*restart_guard plus 20 s/;
 
   /** Runs a subcommand, and checks that it has left the masters so that the next one still cannot tell what they are. */
   async function expectOnlyLooks(...args: readonly string[]): Promise<void> {
