@@ -67,7 +67,7 @@ describe('A call with an outage_timeout', () => {
 
       expect(performance.now() - startedMs).to.be.at.least(LIMIT_MS);
       expect(message).to.match(
-        /^The lock "key" could not be acquired within its outage_timeout of 300 ms: (at most )?\d of \d/,
+        /^The lock "key" could not be acquired in an outage that has outlasted the outage_timeout of 300 ms: (at most )?\d of \d/,
       );
       expect(lock.getStatus().waiters).to.equal(0);
     });
