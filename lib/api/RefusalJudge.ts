@@ -21,6 +21,8 @@ export interface Refusal {
   readonly isSplit: boolean;
   /** Whether the call had made attempts before this one. */
   readonly hasWaited: boolean;
+  /** The shortest TTL on the masters that refused, so that one stale copy cannot inflate it. Zero if it is unknown. */
+  readonly remainingMs: number;
 }
 
 export type PatientHooks = Pick<WaitPolicy, 'recoveryWaitMs' | 'isRepeatedAfter' | 'onAttempt'> & {
@@ -56,7 +58,8 @@ export class RefusalJudge implements Judge {
     const failure = discountData(discountOrphans({ ...refusal, masterVotes }, this.#orphans, quorum), keys, quorum);
     const holderIds = masterVotes.flatMap(({ vote }) => (vote?.kind === 'taken' ? [vote.holderId ?? ''] : []));
     const isSplit = !holderIds.includes('') && !hasQuorumHolder(masterVotes, quorum);
-    if (failure.kind === 'taken') this.onRefused({ holderIds, isSplit, hasWaited });
+    const ttlsMs = masterVotes.flatMap(({ vote }) => (vote?.kind === 'taken' ? [vote.remainingMs ?? 0] : []));
+    if (failure.kind === 'taken') this.onRefused({ holderIds, isSplit, hasWaited, remainingMs: Math.min(...ttlsMs) });
     return failure;
   }
 

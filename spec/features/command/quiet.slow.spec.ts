@@ -28,6 +28,15 @@ describe('The redlock command without a terminal', function () {
     }
   });
 
+  it('says that a run marker from a longer period suppresses the job, even with --skip', async () => {
+    await start(job('digest', '--once-per', '12h')).ended;
+    expect(await start(job('digest', '--once-per', '12h')).ended).to.deep.equal({ code: 0, output: '', errors: '' });
+
+    const { code, errors } = await start(job('digest', '--once-per', '30m')).ended;
+    expect(code).to.equal(0);
+    expect(errors).to.match(/^redlock: The job "digest" .* 7\d\d minutes.*"digest redlock:once".*--force.*\n$/);
+  });
+
   it('prints nothing if it skips the job while a master is down, and reports that master if it runs the job', async () => {
     await start(job('first use')).ended;
     await servers[2]?.kill();

@@ -1,0 +1,90 @@
+/**
+ * The warnings about a job that has stopped running, or may run twice. A process may have a job for each of its
+ * messages, with a period that is computed for each call, so nothing here remembers a key or a period.
+ */
+import { OBSERVER } from '../api/internalMembers';
+import type { Locker } from '../api/Locker';
+import { quoteKeys } from '../contract/errors';
+import type { Lease } from '../lease/Lease';
+import { onAbort } from '../runtime/onAbort';
+import { isOlderThan } from '../runtime/Stopwatch';
+import { Timer } from '../runtime/Timer';
+import { RUN_MARKER_SUFFIX } from '../storage/constants';
+
+/** A run is overdue after two periods, but not before this time, because a poller's runs often outlast its period. */
+const MIN_OVERDUE_MS = 600_000;
+
+/**
+ * How long a lock keeps quiet after a warning of the same kind. If it warned only once, one slow run would hide a job
+ * that hangs weeks later.
+ */
+const QUIET_MS = 3_600_000;
+
+type WarningKind = 'overdue' | 'unrecorded';
+
+/** When each `RedisLock` last gave each kind of warning, on the monotonic clock. */
+const lastJobWarnings = new WeakMap<object, Partial<Record<WarningKind, number>>>();
+
+/** Logs a warning, unless the job's `RedisLock` has logged one of this kind in the last hour. */
+export function warnHourly({ owner, context }: Locker, kind: WarningKind, problem: string): void {
+  const lastMs = lastJobWarnings.get(owner);
+  if (!isOlderThan(lastMs?.[kind] ?? -Infinity, QUIET_MS)) return;
+  lastJobWarnings.set(owner, { ...lastMs, [kind]: performance.now() });
+  const message = `${problem}. Similar warnings are left out for an hour`;
+  owner[OBSERVER]?.emit({ kind: 'warning', context, message });
+}
+
+/**
+ * Warns if a run lasts so long that it probably hangs. Its lock would be renewed for as long as the process lives, and
+ * every host would skip the job in silence.
+ *
+ * @returns a function that stops watching
+ */
+export function warnWhenOverdue(job: Locker, lease: Lease, periodMs: number): () => void {
+  // With `maxHold`, the user has said how long a run may take, and the loss of the lock has a warning of its own.
+  if (lease.remainingMaxHoldMs() < Infinity) return () => {};
+  const overdueMs = Math.max(2 * periodMs, MIN_OVERDUE_MS);
+  let timer: Timer | undefined;
+  // No step outlasts the lease. A single timer would overflow for a monthly job, and would make a test that runs its
+  // pending fake timers jump ahead by two periods.
+  const wait = (leftMs: number): void => {
+    if (!lease.isValid() || job.closing.aborted) return;
+    if (leftMs <= 0) return warnHourly(job, 'overdue', describeOverdueRun(lease, overdueMs));
+    const stepMs = Math.min(leftMs, Math.max(1, lease.remaining()));
+    timer = new Timer(() => wait(leftMs - stepMs), stepMs, { isBackground: true });
+  };
+  wait(overdueMs);
+  const disconnect = onAbort(job.closing, () => timer?.clear());
+  return () => {
+    timer?.clear();
+    disconnect();
+  };
+}
+
+function describeOverdueRun({ keys }: Lease, runningMs: number): string {
+  return (
+    `The job ${quoteKeys(keys)} has been running for ${describeTime(runningMs)}, and later runs that need its lock ` +
+    'are skipped until it ends. If it hangs, restart this process. Give its lock a maxHold above the longest healthy ' +
+    'run, which frees the lock of a hung run and ends this warning'
+  );
+}
+
+export function describeLongerPeriod(keys: readonly string[], periodMs: number, remainingMs: number): string {
+  const markers = quoteKeys(keys.map((key) => key + RUN_MARKER_SUFFIX));
+  return (
+    `The job ${quoteKeys(keys)} cannot run for another ${describeTime(remainingMs)}, because its last run had a ` +
+    `longer period than the current one of ${periodMs} ms. To start it sooner, release its run marker ${markers} ` +
+    'with forceRelease() or "redlock release KEY --force"'
+  );
+}
+
+export function describeUnrecordedSuccess({ keys }: Lease): string {
+  return (
+    `The job ${quoteKeys(keys)} succeeded, but its run marker could not be written. ` +
+    'Another host may run it again within its period'
+  );
+}
+
+function describeTime(ms: number): string {
+  return ms < 120_000 ? `${Math.ceil(ms / 1_000)} s` : `${Math.round(ms / 60_000)} minutes`;
+}
