@@ -19,7 +19,7 @@ export function loadConnectionClass(): typeof Connection {
     const message =
       'The lock cannot connect, because the package ioredis lacks a class that it needs, probably because a mock has ' +
       'replaced it. In unit tests, give the lock a URI such as memory://test, or a client of ioredis-mock';
-    throw new ConfigException(null, ErrorCode.BAD_CONNECTION, message).withCause(error as Error);
+    throw new ConfigException(undefined, ErrorCode.BAD_CONNECTION, message).withCause(error as Error);
   }
 }
 

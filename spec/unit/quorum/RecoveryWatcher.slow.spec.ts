@@ -179,7 +179,7 @@ describe('A call, while its process restores the masters that it needs for a quo
 
   it('outstays the period of redlock run --once-per, so that the copy is finished for the next run', async () => {
     const lock = await openAfterIdleRestarts();
-    const { job } = new RunOnce(lock.mutex('key'), COPY_MS / 5, false, { timeoutMs: 0 });
+    const { job } = new RunOnce(lock.mutex('key'), COPY_MS / 5, false, { timeoutMs: 0, warn: () => {} });
 
     expect(await outcomeOf(job.acquire({ timeout: 0 }), COPY_MS + SETTLING_MS)).to.equal(true);
   });
