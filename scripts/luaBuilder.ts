@@ -1,5 +1,5 @@
 /**
- * Turns the files in `lib/storage/lua` into self-contained Redis scripts. Each file at the top of that folder is one
+ * Turns the files in `lib/protocol/lua` into self-contained Redis scripts. Each file at the top of that folder is one
  * script, and `lua/lib` holds what scripts share.
  *
  * - `include('name')` is replaced by `lib/name.lua`, unless an enclosing block has already included that file.
@@ -15,7 +15,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Chunk, type Node, parse } from 'luaparse';
-import * as constants from '../lib/storage/constants';
+import * as constants from '../lib/protocol/constants';
 import { CLAIM_OWNER_LENGTH } from '../lib/protocol/guardRecord';
 import * as tokenLayout from '../lib/protocol/token';
 
@@ -46,7 +46,7 @@ if redis.replicate_commands then redis.replicate_commands() end`;
 
 /** @param root the root folder of the repository */
 export function readLuaFiles(root: string): LuaFiles {
-  const folder = join(root, 'lib', 'storage', 'lua');
+  const folder = join(root, 'lib', 'protocol', 'lua');
   const paths = [...readdirSync(folder), ...readdirSync(join(folder, 'lib')).map((name) => `lib/${name}`)];
   const read = (path: string): string => readFileSync(join(folder, path), 'utf8').replaceAll('\r\n', '\n');
   const luaPaths = paths.filter((path) => path.endsWith('.lua')).sort();
@@ -66,7 +66,7 @@ export function generateModule(files: LuaFiles): string {
     ([name, source]) => `  ${name}: \`${PREAMBLE}\n${escape(source)}\n\`,\n`,
   );
   return (
-    '// Generated from lib/storage/lua by `npm run build:lua`. Do not edit.\n' +
+    '// Generated from lib/protocol/lua by `npm run build:lua`. Do not edit.\n' +
     '// Read the .lua files instead: they have the comments and the names of the constants.\n\n' +
     `export const LUA: Readonly<Record<ScriptName, string>> = {\n${entries.join('')}};\n\n` +
     `type ScriptName =\n${entries.map((entry) => `  | '${entry.slice(2, entry.indexOf(':'))}'`).join('\n')};\n`

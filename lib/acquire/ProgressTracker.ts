@@ -3,7 +3,7 @@
  * gives up only if the same holders keep the lock for a whole retry window.
  */
 import type { Contended } from '../protocol/acquire';
-import { RESERVED_PREFIX } from '../storage/constants';
+import { RESERVED_PREFIX } from '../protocol/constants';
 import type { MasterVote } from '../quorum/Votes';
 
 /** How one key on one master compares with that master's previous reply. `free` applies only to multi-key locks. */

@@ -9,7 +9,7 @@ import { randomBytes } from 'node:crypto';
 import type { LockOptions } from '../config/LockOptions';
 import type { Subscriber } from '../master/connection/Subscription';
 import type { Master } from '../master/Master';
-import { KEEPALIVE_PREFIX, RUNNER_UP_PREFIX } from '../storage/constants';
+import { KEEPALIVE_PREFIX, RUNNER_UP_PREFIX } from '../protocol/constants';
 import { EXCLUSIVE, lockNameOf } from '../protocol/lockKinds';
 import { channelName, type QueueEntry } from '../protocol/waitQueue';
 import type { MasterSet } from '../quorum/MasterSet';

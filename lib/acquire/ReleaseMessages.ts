@@ -2,7 +2,7 @@
  * Collects the release notifications that a local queue receives between two attempts, and says when to act on them.
  */
 
-import { RESERVATION_MS } from '../storage/constants';
+import { RESERVATION_MS } from '../protocol/constants';
 import { mostCommon } from './mostCommon';
 
 /**

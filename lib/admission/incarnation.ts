@@ -10,7 +10,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { isDurable, type ServerInfo } from '../master/ServerInfo';
-import { INCARNATION_LENGTH } from '../storage/constants';
+import { INCARNATION_LENGTH } from '../protocol/constants';
 import { EMPTY_GUARD_STATE, type GuardState, type MembershipEntry, UNKNOWN_AGE } from '../protocol/guardRecord';
 import type { GuardRecord } from '../protocol/guardScripts';
 import { type AdmissionContext, hasExpiredByMasterClock, minUptimeMs } from './guardReading';

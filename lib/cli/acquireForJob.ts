@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import { alreadyRunError } from '../contract/errors';
 import { quoteKey } from '../contract/printable';
-import { RUN_MARKER_SUFFIX } from '../storage/constants';
+import { RUN_MARKER_SUFFIX } from '../protocol/constants';
 import type { RunOnce } from '../recipes/RunOnce';
 import { isLockError, type Lease, type Locker, type RedisLock } from '..';
 import type { RunRequest } from './commandLine';

@@ -6,7 +6,7 @@
  * only if it cannot work as it is, so that it stays shared with processes that use the standard name.
  * `connection/restrictions.ts` finds out which those are.
  */
-import { CHANNEL_PREFIX, CLOCK_KEY, GUARD_KEY, ROUTING_KEY } from '../storage/constants';
+import { CHANNEL_PREFIX, CLOCK_KEY, GUARD_KEY, ROUTING_KEY } from '../protocol/constants';
 import { defineScript, type Script, type ScriptArgument } from './Script';
 
 export interface Replacements {

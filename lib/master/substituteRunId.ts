@@ -1,8 +1,8 @@
-/** Provides a run id for a server that does not report one. `storage/lua/assignRunId.lua` explains how. */
+/** Provides a run id for a server that does not report one. `protocol/lua/assignRunId.lua` explains how. */
 
 import { randomUUID } from 'node:crypto';
-import { GUARD_KEY } from '../storage/constants';
-import { LUA } from '../storage/scripts.generated';
+import { GUARD_KEY } from '../protocol/constants';
+import { LUA } from '../protocol/scripts.generated';
 import { unexpectedReplyError } from './replies';
 import { defineScript, type RunScript, type Script } from './Script';
 import type { ServerInfo } from './ServerInfo';

@@ -1,5 +1,5 @@
 /** The lock keys of a `memory://` master: who holds each key, and until when. */
-import { RESERVED_PREFIX } from '../storage/constants';
+import { RESERVED_PREFIX } from '../protocol/constants';
 import { kindOf } from '../protocol/lockKinds';
 import { ShortLivedMap } from '../runtime/ShortLivedMap';
 import { ForwardClock } from '../runtime/Stopwatch';

@@ -1,6 +1,6 @@
 /**
  * The wait queues and pub/sub channels of a `memory://` master. Each method mirrors the function with the same name in
- * `lib/storage/lua/lib`, where the reasons for the rules are explained.
+ * `lib/protocol/lua/lib`, where the reasons for the rules are explained.
  */
 import {
   INSTANCE_ID_LENGTH,
@@ -11,7 +11,7 @@ import {
   PERMIT_WAITER,
   READER_WAITER,
   RESERVED_PREFIX,
-} from '../storage/constants';
+} from '../protocol/constants';
 import { lockNameOf } from '../protocol/lockKinds';
 import { channelName } from '../protocol/waitQueue';
 import type { MemoryKeys } from './MemoryKeys';

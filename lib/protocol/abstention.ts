@@ -1,7 +1,7 @@
 /** Decodes the replies, common to several scripts, with which a master declines to vote. */
 import { MasterError, notAdmittedError } from '../master/errors';
 import { unexpectedReplyError } from '../master/replies';
-import { NOT_ADMITTED_REPLY } from '../storage/constants';
+import { NOT_ADMITTED_REPLY } from './constants';
 
 /** A reply that counts neither for nor against a lock. */
 export interface Abstention {

@@ -1,13 +1,13 @@
 /**
  * Encodes and decodes the two ways in which a master records a fencing token. Usually the token is proposed as part of
- * an acquire (`storage/lua/lib/fencing.lua`). If too few masters accept it, the client chooses a higher token and
- * writes it in a second round (`storage/lua/writeFencingToken.lua`).
+ * an acquire (`lua/lib/fencing.lua`). If too few masters accept it, the client chooses a higher token and
+ * writes it in a second round (`lua/writeFencingToken.lua`).
  */
 import { MasterError } from '../master/errors';
 import { asArray, unexpectedReplyError, parseInteger } from '../master/replies';
 import { type ScriptArgument, defineScript } from '../master/Script';
 import { type Abstention, abstentionError } from './abstention';
-import { LUA } from '../storage/scripts.generated';
+import { LUA } from './scripts.generated';
 
 export const WRITE_FENCING_TOKEN = defineScript(LUA.writeFencingToken);
 

@@ -12,8 +12,8 @@
  * A writer is an exclusive lock. All kinds use the same scripts to extend, repair, verify and release.
  */
 import { defineScript, type Script, type ScriptArgument } from '../master/Script';
-import { PERMIT_INFIX, PERMIT_WAITER, READER_WAITER } from '../storage/constants';
-import { LUA } from '../storage/scripts.generated';
+import { PERMIT_INFIX, PERMIT_WAITER, READER_WAITER } from './constants';
+import { LUA } from './scripts.generated';
 import { KIND_LENGTH, KIND_OFFSET, READER_KIND, SHARED_KIND_PREFIX } from './token';
 import type { QueueEntry } from './waitQueue';
 

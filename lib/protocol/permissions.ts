@@ -11,9 +11,9 @@
  */
 import type { PermissionCheck } from '../master/connection/permissions';
 import { defineScript, escapeGlob } from '../master/Script';
-import { CHANNEL_PREFIX, GUARD_KEY, HASH_TAG_PATTERN, INTERNAL_KEY_PATTERN, QUEUE_PREFIX } from '../storage/constants';
+import { CHANNEL_PREFIX, GUARD_KEY, HASH_TAG_PATTERN, INTERNAL_KEY_PATTERN, QUEUE_PREFIX } from './constants';
 import { newProbeKey } from './probeWrites';
-import { LUA } from '../storage/scripts.generated';
+import { LUA } from './scripts.generated';
 
 const TRIVIAL_SCRIPT = defineScript('return 1');
 

@@ -1,6 +1,6 @@
-/** `storage/lua/repair.lua`, which writes a held lock to a master that lacks it. */
+/** `lua/repair.lua`, which writes a held lock to a master that lacks it. */
 import { defineScript } from '../master/Script';
-import { LUA } from '../storage/scripts.generated';
+import { LUA } from './scripts.generated';
 
 /** Takes a token and a TTL, and returns the number of keys if it has written the lock. */
 export const REPAIR = defineScript(LUA.repair);

@@ -1,11 +1,11 @@
 /**
- * Encodes the arguments and decodes the replies of `storage/lua/verify.lua`, which checks a lock without extending it.
+ * Encodes the arguments and decodes the replies of `lua/verify.lua`, which checks a lock without extending it.
  */
 import type { MasterError } from '../master/errors';
 import { asArray } from '../master/replies';
 import { type ScriptArgument, defineScript } from '../master/Script';
 import { abstentionError } from './abstention';
-import { LUA } from '../storage/scripts.generated';
+import { LUA } from './scripts.generated';
 
 export const VERIFY = defineScript(LUA.verify);
 

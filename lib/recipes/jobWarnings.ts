@@ -9,7 +9,7 @@ import type { Lease } from '../lease/Lease';
 import { onAbort } from '../runtime/onAbort';
 import { isOlderThan } from '../runtime/Stopwatch';
 import { Timer } from '../runtime/Timer';
-import { RUN_MARKER_SUFFIX } from '../storage/constants';
+import { RUN_MARKER_SUFFIX } from '../protocol/constants';
 
 /** A run is overdue after two periods, but not before this time, because a poller's runs often outlast its period. */
 const MIN_OVERDUE_MS = 600_000;

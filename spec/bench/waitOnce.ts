@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import type { RedisLock } from '../../lib';
-import { QUEUE_PREFIX } from '../../lib/storage/constants';
+import { QUEUE_PREFIX } from '../../lib/protocol/constants';
 import type { Endpoint } from './Endpoint';
 
 const TTL_MS = 10_000;

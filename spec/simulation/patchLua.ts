@@ -1,6 +1,6 @@
 /** Injects a deliberate fault into the Lua sources, and rebuilds the scripts in memory. */
 import { join } from 'node:path';
-import { LUA } from '../../lib/storage/scripts.generated';
+import { LUA } from '../../lib/protocol/scripts.generated';
 import { buildScripts, readLuaFiles } from '../../scripts/luaBuilder';
 
 const FILES = readLuaFiles(join(__dirname, '..', '..'));
@@ -8,7 +8,7 @@ const FILES = readLuaFiles(join(__dirname, '..', '..'));
 /**
  * Returns a function that maps the source of each script of the library to its faulty version.
  *
- * @param path a file within `lib/storage/lua`
+ * @param path a file within `lib/protocol/lua`
  * @throws Error unless the text occurs exactly once. Otherwise an edit could silently disable or widen the fault.
  */
 export function patchLua(path: string, text: string, replacement: string): (source: string) => string {

@@ -7,7 +7,7 @@ import { Recovery } from '../../lib/admission/Recovery';
 import { VectorTracker } from '../../lib/admission/VectorTracker';
 import { MasterError } from '../../lib/master/errors';
 import { Incarnations } from '../../lib/admission/Incarnations';
-import { ROUND_LIMIT_MS } from '../../lib/storage/constants';
+import { ROUND_LIMIT_MS } from '../../lib/protocol/constants';
 import type { DeliberateFault } from './deliberateFaults';
 import { acquire, falsifyViews, later, methodOf, replace } from './faultTools';
 import { patchLua } from './patchLua';

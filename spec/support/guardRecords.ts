@@ -1,6 +1,6 @@
 /** Reads and edits the guard records of real masters, for the specs of admission and recovery. */
 
-import { GUARD_KEY } from '../../lib/storage/constants';
+import { GUARD_KEY } from '../../lib/protocol/constants';
 import {
   decodeGuardState,
   encodeGuardState,

@@ -2,7 +2,7 @@
 
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
-import { INSTANCE_ID_LENGTH } from '../../lib/storage/constants';
+import { INSTANCE_ID_LENGTH } from '../../lib/protocol/constants';
 import { channelName } from '../../lib/protocol/waitQueue';
 import type { Master } from './Master';
 import { until } from './until';

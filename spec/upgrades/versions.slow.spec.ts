@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../lib';
-import { GUARD_KEY } from '../../lib/storage/constants';
+import { GUARD_KEY } from '../../lib/protocol/constants';
 import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../support/locks';
 import { PATIENT_MS, until } from '../support/until';
 import { FORMAT_1, COMMITS, releasedVersion, type Commit } from './releasedVersions';

@@ -6,7 +6,7 @@ import { type ContextLike, traceIdOf } from '../../contract/Context';
 import { ErrorCode } from '../../contract/ErrorCode';
 import { quoteKey } from '../../contract/printable';
 import type { LeaseHandover } from '../../lease/leaseData';
-import { GUARD_KEY, QUEUE_PREFIX, PROBE_KEY_PREFIX, PERMIT_INFIX, RUN_MARKER_SUFFIX } from '../../storage/constants';
+import { GUARD_KEY, QUEUE_PREFIX, PROBE_KEY_PREFIX, PERMIT_INFIX, RUN_MARKER_SUFFIX } from '../../protocol/constants';
 
 const MAX_KEY_BYTES = 64 * 1024;
 

@@ -1,7 +1,7 @@
 /** Warns, once for each session and cause, of a TTL that is unsafe or probably a mistake. */
 import type { AcquireSession } from '../../acquire/AcquireSession';
 import type { ContextLike } from '../../contract/Context';
-import { RUN_MARKER_SUFFIX } from '../../storage/constants';
+import { RUN_MARKER_SUFFIX } from '../../protocol/constants';
 
 type WarningSession = Pick<AcquireSession, 'options' | 'masterSet' | 'observer'>;
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
 import { createSandbox } from 'sinon';
 import { Descriptor, References, type RedisLock } from '../../../lib';
-import { GUARD_KEY } from '../../../lib/storage/constants';
+import { GUARD_KEY } from '../../../lib/protocol/constants';
 import { addressesOf, existsOnNone, LONG, thrownBy, useLocks, useMasters } from '../../support/locks';
 import { RedisServer } from '../../support/RedisServer';
 import { useSlowRecoveries } from '../../support/slowRecoveries';

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { ConfigException } from 'pip-services4-commons-node';
 import { stub } from 'sinon';
 import type { Lease, RedisLock } from '../../../lib';
-import { GUARD_KEY } from '../../../lib/storage/constants';
+import { GUARD_KEY } from '../../../lib/protocol/constants';
 import type { Master } from '../../support/Master';
 import { describeOnMasters } from '../../support/onMasters';
 import { LONG, thrownBy, useLocks } from '../../support/locks';

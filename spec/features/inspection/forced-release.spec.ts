@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
-import { AUX_KEY_PREFIX } from '../../../lib/storage/constants';
+import { AUX_KEY_PREFIX } from '../../../lib/protocol/constants';
 import { tokenFactory } from '../../../lib/protocol/token';
 import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../../support/locks';
 import type { Master } from '../../support/Master';

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { once } from 'node:events';
 import { ConflictException, ConnectionException, InvalidStateException } from 'pip-services4-commons-node';
 import type { Lease, RedisLock } from '../../../lib';
-import { GUARD_KEY } from '../../../lib/storage/constants';
+import { GUARD_KEY } from '../../../lib/protocol/constants';
 import { Stopwatch, systemClock } from '../../../lib/runtime/Stopwatch';
 import {
   existsOnAll,

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { Lease, RedisLock } from '../../../lib';
-import { RESERVED_PREFIX } from '../../../lib/storage/constants';
+import { RESERVED_PREFIX } from '../../../lib/protocol/constants';
 import { EXCLUSIVE, type LockKind, permitKey, READER, semaphoreOf } from '../../../lib/protocol/lockKinds';
 import { RELEASE } from '../../../lib/protocol/release';
 import { tokenFactory } from '../../../lib/protocol/token';

@@ -7,7 +7,7 @@ import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
 import { membershipExpiryMs } from '../../../lib/admission/membership';
 import { majority } from '../../../lib/config/majority';
-import { GUARD_KEY } from '../../../lib/storage/constants';
+import { GUARD_KEY } from '../../../lib/protocol/constants';
 import type { MembershipEntry } from '../../../lib/protocol/guardRecord';
 import { membershipField } from '../../../lib/protocol/guardScripts';
 import {

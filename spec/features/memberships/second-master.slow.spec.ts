@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { oncePer, type RedisLock } from '../../../lib';
-import { RUN_MARKER_SUFFIX } from '../../../lib/storage/constants';
+import { RUN_MARKER_SUFFIX } from '../../../lib/protocol/constants';
 import { addressesOf, existsOnAll, GENEROUS_TIMEOUTS, LONG, useLocks } from '../../support/locks';
 import type { RedisServer } from '../../support/RedisServer';
 import { until } from '../../support/until';

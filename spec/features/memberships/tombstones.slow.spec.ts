@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { expect } from 'chai';
 import type { Lease, RedisLock } from '../../../lib';
 import type { RunScript } from '../../../lib/master/Script';
-import { GUARD_KEY, TOMBSTONE_WINDOW_MS } from '../../../lib/storage/constants';
+import { GUARD_KEY, TOMBSTONE_WINDOW_MS } from '../../../lib/protocol/constants';
 import { MERGE_LOCKS, mergeLocks } from '../../../lib/protocol/mergeLocks';
 import type { StoredLock } from '../../../lib/protocol/readLocks';
 import { admissionProof } from '../../../lib/protocol/guardScripts';

@@ -9,7 +9,7 @@ import {
   MAX_READERS,
   MAX_SKIPPED_WAITERS,
   READER_WAITER,
-} from '../../../lib/storage/constants';
+} from '../../../lib/protocol/constants';
 import { EXCLUSIVE, permitKey, READER, semaphoreOf } from '../../../lib/protocol/lockKinds';
 import { decodeStoredLocks } from '../../../lib/protocol/readLocks';
 import { tokenFactory } from '../../../lib/protocol/token';

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../../lib';
 import type { ConfigSource } from '../../../lib/contract/ConfigParams';
-import { GUARD_KEY } from '../../../lib/storage/constants';
+import { GUARD_KEY } from '../../../lib/protocol/constants';
 import { HostileMaster } from '../../support/HostileMaster';
 import { collectWarnings, GENEROUS_TIMEOUTS, LONG, thrownBy, useLocks } from '../../support/locks';
 import { LOCK_USES } from '../../support/lockUses';

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { defineScript, type RunScript } from '../../../lib/master/Script';
 import { channelName } from '../../../lib/protocol/waitQueue';
-import { LUA } from '../../../lib/storage/scripts.generated';
+import { LUA } from '../../../lib/protocol/scripts.generated';
 import { MasterConnection } from '../../support/MasterConnection';
 import { RedisServer } from '../../support/RedisServer';
 import { ReplyError } from '../../support/resp';

@@ -4,7 +4,7 @@ import { createSandbox } from 'sinon';
 import type { Lease, RedisLock } from '../../../lib';
 import { Master } from '../../../lib/master/Master';
 import type { Script } from '../../../lib/master/Script';
-import { GUARD_KEY, ROUND_LIMIT_MS } from '../../../lib/storage/constants';
+import { GUARD_KEY, ROUND_LIMIT_MS } from '../../../lib/protocol/constants';
 import { EXTEND } from '../../../lib/protocol/extend';
 import { WRITE_FENCING_TOKEN } from '../../../lib/protocol/fencing';
 import { ACQUIRE_MUTEX } from '../../../lib/protocol/lockKinds';

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { createSandbox } from 'sinon';
 import type { RedisLock } from '../../../lib';
-import { GUARD_KEY } from '../../../lib/storage/constants';
+import { GUARD_KEY } from '../../../lib/protocol/constants';
 import { Master } from '../../../lib/master/Master';
 import { WRITE_FENCING_TOKEN } from '../../../lib/protocol/fencing';
 import { redisCli } from '../../support/redisCli';

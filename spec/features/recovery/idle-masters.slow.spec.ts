@@ -3,7 +3,7 @@ import { restore, stub } from 'sinon';
 import { oncePer, type RedisLock } from '../../../lib';
 import { LockCopier } from '../../../lib/admission/LockCopier';
 import { createMembership } from '../../../lib/admission/membership';
-import { GUARD_KEY } from '../../../lib/storage/constants';
+import { GUARD_KEY } from '../../../lib/protocol/constants';
 import { type CopyClaim, encodeClaim } from '../../../lib/protocol/guardRecord';
 import { membershipField } from '../../../lib/protocol/guardScripts';
 import { admissionOf, ageIncarnation, guardStateOf, membershipIdsOf } from '../../support/guardRecords';

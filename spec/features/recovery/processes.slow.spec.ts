@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
-import { GUARD_KEY } from '../../../lib/storage/constants';
+import { GUARD_KEY } from '../../../lib/protocol/constants';
 import { encodeClaim } from '../../../lib/protocol/guardRecord';
 import { membershipField } from '../../../lib/protocol/guardScripts';
 import { hostTimestamp } from '../../../lib/admission/hostClock';

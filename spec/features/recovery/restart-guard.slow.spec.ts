@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { createMembership } from '../../../lib/admission/membership';
-import { GUARD_KEY } from '../../../lib/storage/constants';
+import { GUARD_KEY } from '../../../lib/protocol/constants';
 import type { MembershipEntry } from '../../../lib/protocol/guardRecord';
 import { membershipField } from '../../../lib/protocol/guardScripts';
 import { LONG, useLocks } from '../../support/locks';

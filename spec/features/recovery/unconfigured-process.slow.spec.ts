@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
-import { ROUND_LIMIT_MS } from '../../../lib/storage/constants';
+import { ROUND_LIMIT_MS } from '../../../lib/protocol/constants';
 import { LONG, useLocks } from '../../support/locks';
 import { incarnationOf, guardStateOf, rewriteGuardState } from '../../support/guardRecords';
 import { until } from '../../support/until';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
-import { EXHAUSTED_INFIX } from '../../../lib/storage/constants';
+import { EXHAUSTED_INFIX } from '../../../lib/protocol/constants';
 import { permitKey } from '../../../lib/protocol/lockKinds';
 import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../../support/locks';
 import { until } from '../../support/until';

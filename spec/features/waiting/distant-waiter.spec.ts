@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { ConflictException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../../lib';
-import { RESERVED_PREFIX } from '../../../lib/storage/constants';
+import { RESERVED_PREFIX } from '../../../lib/protocol/constants';
 import { LONG, setForeignLock, thrownBy, useLocks, useMasters, useProxies } from '../../support/locks';
 import { startServers } from '../../support/masters';
 import { inBackground, NO_POLLING, untilWaiting } from '../../support/waiting';

@@ -1,7 +1,7 @@
 /** An instance that has waited once sends its waiter id with every later call, although most keys have no wait queue. */
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
-import { QUEUE_PREFIX, RESERVED_PREFIX } from '../../../lib/storage/constants';
+import { QUEUE_PREFIX, RESERVED_PREFIX } from '../../../lib/protocol/constants';
 import { LONG, useLocks, useMasters } from '../../support/locks';
 import type { Master } from '../../support/Master';
 import { until } from '../../support/until';

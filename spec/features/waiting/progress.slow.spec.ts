@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'chai';
 import type { Lease, Locker, RedisLock } from '../../../lib';
 import { permitKey } from '../../../lib/protocol/lockKinds';
-import { RESERVATION_MS, RESERVED_PREFIX } from '../../../lib/storage/constants';
+import { RESERVATION_MS, RESERVED_PREFIX } from '../../../lib/protocol/constants';
 import { tokenFactory } from '../../../lib/protocol/token';
 import { addressesOf, GENEROUS_TIMEOUTS, useLocks, useMasters } from '../../support/locks';
 

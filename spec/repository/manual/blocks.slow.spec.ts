@@ -3,7 +3,7 @@ import { transformSync } from 'esbuild';
 import { parse } from 'yaml';
 import { ConfigParams, DefaultRedlockFactory, Descriptor, References } from '../../../lib';
 import { parseConfig } from '../../../lib/config/LockConfig';
-import { GUARD_KEY } from '../../../lib/storage/constants';
+import { GUARD_KEY } from '../../../lib/protocol/constants';
 import { addressesOf } from '../../support/locks';
 import { RedisCluster } from '../../support/cluster/RedisCluster';
 import type { Master } from '../../support/Master';

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { RedisLock } from '../../../lib';
-import { GUARD_KEY } from '../../../lib/storage/constants';
+import { GUARD_KEY } from '../../../lib/protocol/constants';
 import { checkAclFile } from '../../support/aclFile';
 import { LOCK_USES } from '../../support/lockUses';
 import { MasterConnection } from '../../support/MasterConnection';

@@ -1,4 +1,4 @@
-import { RESERVED_PREFIX } from '../../../lib/storage/constants';
+import { RESERVED_PREFIX } from '../../../lib/protocol/constants';
 import { type Client, NODE_TIMEOUT_MS } from '../Client';
 import type { Environment } from '../environment/Environment';
 import type { Network } from '../network/Network';

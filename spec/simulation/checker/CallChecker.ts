@@ -1,4 +1,4 @@
-import { RESERVED_PREFIX } from '../../../lib/storage/constants';
+import { RESERVED_PREFIX } from '../../../lib/protocol/constants';
 import { permitKey } from '../../../lib/protocol/lockKinds';
 import { type Client, NODE_TIMEOUT_MS, type PendingCall } from '../Client';
 import type { Environment } from '../environment/Environment';

@@ -1,4 +1,4 @@
-import { RUN_MARKER_SUFFIX } from '../../../lib/storage/constants';
+import { RUN_MARKER_SUFFIX } from '../../../lib/protocol/constants';
 import type { Client } from '../Client';
 import type { Environment } from '../environment/Environment';
 import type { SimulatedProcess } from '../environment/SimulatedProcess';

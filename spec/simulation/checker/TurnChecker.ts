@@ -1,4 +1,4 @@
-import { RESERVATION_MS } from '../../../lib/storage/constants';
+import { RESERVATION_MS } from '../../../lib/protocol/constants';
 import type { Client } from '../Client';
 import type { Environment } from '../environment/Environment';
 import { WAITERS } from '../schedule/regions';

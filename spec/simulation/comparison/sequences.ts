@@ -1,6 +1,6 @@
 /** Random sequences of scripts, commands and faults. */
 import fc from 'fast-check';
-import { GUARD_FORMAT, GUARD_KEY, RESERVED_PREFIX } from '../../../lib/storage/constants';
+import { GUARD_FORMAT, GUARD_KEY, RESERVED_PREFIX } from '../../../lib/protocol/constants';
 import type { Operation, ReproducibleError, Word } from './Operation';
 import { lockCalls, type RandomCall, recoveryCalls, toOperation, uniqueQueueTtlMs } from './scriptCalls';
 import * as values from './values';

@@ -1,4 +1,4 @@
-import { MIN_INDEXED_LIST_LENGTH } from '../../../lib/storage/constants';
+import { MIN_INDEXED_LIST_LENGTH } from '../../../lib/protocol/constants';
 
 /** Caches the results, because every new connection loads the scripts again. */
 const known = new Map<string, string>();

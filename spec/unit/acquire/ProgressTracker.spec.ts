@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { hasFreePermit } from '../../../lib/acquire/PermitPicker';
 import { ProgressTracker } from '../../../lib/acquire/ProgressTracker';
 import { MasterError } from '../../../lib/master/errors';
-import { RESERVED_PREFIX } from '../../../lib/storage/constants';
+import { RESERVED_PREFIX } from '../../../lib/protocol/constants';
 import type { MasterVote } from '../../../lib/quorum/Votes';
 
 const DOWN = { kind: 'none', error: new MasterError('m', 'unreachable', 'down') } as const;

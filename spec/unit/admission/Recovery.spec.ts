@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { oncePer, type RedisLock } from '../../../lib';
-import { MAX_CLOCK_LEAD_MICROS, RUN_MARKER_SUFFIX } from '../../../lib/storage/constants';
+import { MAX_CLOCK_LEAD_MICROS, RUN_MARKER_SUFFIX } from '../../../lib/protocol/constants';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import {
   GUARD_MS,

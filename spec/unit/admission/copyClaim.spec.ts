@@ -3,7 +3,7 @@ import { GuardStore } from '../../../lib/admission/GuardStore';
 import { hostTimestamp } from '../../../lib/admission/hostClock';
 import { LockCopier } from '../../../lib/admission/LockCopier';
 import type { RunScript } from '../../../lib/master/Script';
-import { GUARD_KEY } from '../../../lib/storage/constants';
+import { GUARD_KEY } from '../../../lib/protocol/constants';
 import { decodeClaim, encodeClaim, encodeGuardState } from '../../../lib/protocol/guardRecord';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import { GUARD_MS, restartEmpty, useVirtualMasters } from '../../support/virtualMasters';

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { spy } from 'sinon';
 import { oncePer, type RedisLock } from '../../../lib';
 import { decodeGuardState } from '../../../lib/protocol/guardRecord';
-import { GUARD_KEY } from '../../../lib/storage/constants';
+import { GUARD_KEY } from '../../../lib/protocol/constants';
 import type { Right } from '../../simulation/server/Rights';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import { isReady, statesOf } from '../../support/admission';

@@ -6,7 +6,7 @@ import {
   selectLocksToKeep,
 } from '../../../lib/admission/admissionRules';
 import type { MasterView } from '../../../lib/admission/membership';
-import { RUN_MARKER_SUFFIX } from '../../../lib/storage/constants';
+import { RUN_MARKER_SUFFIX } from '../../../lib/protocol/constants';
 import { buildView, OTHER, ownMembership, type ViewOptions } from '../../support/guardStates';
 
 /** Whether a process that has just started with these members admits the candidate without a copy. */

@@ -12,7 +12,7 @@ import { hostTimestamp } from '../../../lib/admission/hostClock';
 import { type CopyScope, LockCopier } from '../../../lib/admission/LockCopier';
 import { Recovery } from '../../../lib/admission/Recovery';
 import { MasterError } from '../../../lib/master/errors';
-import { ROUND_LIMIT_MS } from '../../../lib/storage/constants';
+import { ROUND_LIMIT_MS } from '../../../lib/protocol/constants';
 import {
   encodeClaim,
   encodeGuardState,

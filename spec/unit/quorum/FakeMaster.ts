@@ -1,6 +1,6 @@
 import { MasterError } from '../../../lib/master/errors';
 import type { Script, ScriptArgument } from '../../../lib/master/Script';
-import { NOT_ADMITTED_REPLY } from '../../../lib/storage/constants';
+import { NOT_ADMITTED_REPLY } from '../../../lib/protocol/constants';
 import { EXTEND } from '../../../lib/protocol/extend';
 import { ACQUIRE_MULTI, ACQUIRE_MUTEX, ACQUIRE_PERMIT } from '../../../lib/protocol/lockKinds';
 import { RELEASE } from '../../../lib/protocol/release';

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { MasterError } from '../../../lib/master/errors';
 import type { OrphanedLock } from '../../../lib/master/orphans/OrphanedLocks';
 import type { ScriptArgument } from '../../../lib/master/Script';
-import { NOT_ADMITTED_REPLY } from '../../../lib/storage/constants';
+import { NOT_ADMITTED_REPLY } from '../../../lib/protocol/constants';
 import { ACQUIRE_MUTEX } from '../../../lib/protocol/lockKinds';
 import { encodeRelease, RELEASE } from '../../../lib/protocol/release';
 import { MasterClient } from '../../../lib/quorum/MasterClient';

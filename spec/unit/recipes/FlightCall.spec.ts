@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { singleFlight, type Flight, type Lease, type RedisLock, type SingleFlight } from '../../../lib';
 import { ACQUIRE_CHANNEL } from '../../../lib/observe/tracing';
-import { QUEUE_PREFIX } from '../../../lib/storage/constants';
+import { QUEUE_PREFIX } from '../../../lib/protocol/constants';
 import { FlightCall } from '../../../lib/recipes/FlightCall';
 import { FlightGroup } from '../../../lib/recipes/FlightGroup';
 import { Stopwatch, systemClock } from '../../../lib/runtime/Stopwatch';

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { stub } from 'sinon';
 import { oncePer, type RedisLock } from '../../../lib';
 import { RunOnce } from '../../../lib/recipes/RunOnce';
-import { RUN_MARKER_SUFFIX } from '../../../lib/storage/constants';
+import { RUN_MARKER_SUFFIX } from '../../../lib/protocol/constants';
 import { GUARD_MS, hasKey, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';
 
 const PERIOD_MS = 3 * GUARD_MS;

@@ -38,7 +38,7 @@ async function tryMutant(workspace: Workspace, mutant: Mutant, clean: Report): P
 
 function matches(mutant: Mutant | LuaMutant, filter: string): boolean {
   if ('spec' in mutant) return [mutant.bug, mutant.file, mutant.spec].some((text) => text.includes(filter));
-  return filter === 'generated' || `lib/storage/lua/${mutant.path}`.includes(filter);
+  return filter === 'generated' || `lib/protocol/lua/${mutant.path}`.includes(filter);
 }
 
 async function main(filters: readonly string[]): Promise<void> {

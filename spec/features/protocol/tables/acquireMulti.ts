@@ -1,6 +1,6 @@
 import { holderIdOf } from '../../../../lib/protocol/token';
 import type { QueueEntry } from '../../../../lib/protocol/waitQueue';
-import { RESERVATION_MS, RESERVED_PREFIX } from '../../../../lib/storage/constants';
+import { RESERVATION_MS, RESERVED_PREFIX } from '../../../../lib/protocol/constants';
 import type { ScriptCall } from '../calls';
 import {
   FOREVER,

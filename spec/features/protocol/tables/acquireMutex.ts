@@ -1,5 +1,5 @@
 import { holderIdOf } from '../../../../lib/protocol/token';
-import { LONG_QUEUE_LENGTH, QUEUE_PREFIX, RESERVATION_MS, RESERVED_PREFIX } from '../../../../lib/storage/constants';
+import { LONG_QUEUE_LENGTH, QUEUE_PREFIX, RESERVATION_MS, RESERVED_PREFIX } from '../../../../lib/protocol/constants';
 import type { ScriptCall } from '../calls';
 import {
   DATA,

@@ -2,7 +2,7 @@ import { defineScript, type Script } from '../../../../lib/master/Script';
 import type { AcquireCommand } from '../../../../lib/protocol/acquire';
 import { permitKey, semaphoreOf } from '../../../../lib/protocol/lockKinds';
 import { holderIdOf } from '../../../../lib/protocol/token';
-import { RESERVATION_MS, RESERVED_PREFIX } from '../../../../lib/storage/constants';
+import { RESERVATION_MS, RESERVED_PREFIX } from '../../../../lib/protocol/constants';
 import type { ScriptCall } from '../calls';
 import { DATA, FOREVER, OTHER_LIBRARY, OWNER, SHORTER, text, tokenOf, TTL } from '../fixtures/locks';
 import { exhausted, freePermits, LARGE } from '../fixtures/permitHints';

@@ -5,7 +5,7 @@ import {
   MIN_REINDEX_INTERVAL_MS,
   RESERVATION_MS,
   RESERVED_PREFIX,
-} from '../../../../lib/storage/constants';
+} from '../../../../lib/protocol/constants';
 import type { ScriptCall } from '../calls';
 import {
   FOREVER,

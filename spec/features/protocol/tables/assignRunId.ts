@@ -1,4 +1,4 @@
-import { START_TIME_TOLERANCE_SECONDS } from '../../../../lib/storage/constants';
+import { START_TIME_TOLERANCE_SECONDS } from '../../../../lib/protocol/constants';
 import { assignRunIdCall } from '../calls';
 import { guard } from '../fixtures/guard';
 import type { Row } from '../Row';

@@ -1,4 +1,4 @@
-import { QUEUE_PREFIX } from '../../../../lib/storage/constants';
+import { QUEUE_PREFIX } from '../../../../lib/protocol/constants';
 import { deleteOrphanCall } from '../calls';
 import { DATA, list, LONGER, OUR_READER, OURS, READER_A, SHORTER, text, THEIRS, TTL } from '../fixtures/locks';
 import { FIRST, notice, US, waiting } from '../fixtures/waiters';

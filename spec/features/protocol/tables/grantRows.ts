@@ -1,6 +1,6 @@
 import type { AcquireCommand } from '../../../../lib/protocol/acquire';
 import { lockNameOf } from '../../../../lib/protocol/lockKinds';
-import { MAX_CLOCK_LEAD_MICROS, MAX_FENCING_STEP } from '../../../../lib/storage/constants';
+import { MAX_CLOCK_LEAD_MICROS, MAX_FENCING_STEP } from '../../../../lib/protocol/constants';
 import type { ScriptCall } from '../calls';
 import { guard } from '../fixtures/guard';
 import { DATA, LONGER, SHORTER, text, THEIRS, TTL } from '../fixtures/locks';

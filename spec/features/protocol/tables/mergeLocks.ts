@@ -2,7 +2,7 @@ import { withHashTag } from '../../../../lib/master/Script';
 import { CLAIM_OWNER_LENGTH, type CopyClaim, encodeClaim } from '../../../../lib/protocol/guardRecord';
 import { giveUpClaim, mergeLocks } from '../../../../lib/protocol/mergeLocks';
 import type { StoredLock } from '../../../../lib/protocol/readLocks';
-import { GUARD_KEY, TOMBSTONE_WINDOW_MS } from '../../../../lib/storage/constants';
+import { GUARD_KEY, TOMBSTONE_WINDOW_MS } from '../../../../lib/protocol/constants';
 import { captureCall, type ScriptCall } from '../calls';
 import { ADMITTED, EARLIER_INCARNATION, FIELD, guard, INCARNATION, MEMBERSHIP, tombstone } from '../fixtures/guard';
 import {

@@ -1,5 +1,5 @@
 import { permitKey, semaphoreOf } from '../../../../lib/protocol/lockKinds';
-import { MAX_LISTED_WAITERS, RESERVATION_MS } from '../../../../lib/storage/constants';
+import { MAX_LISTED_WAITERS, RESERVATION_MS } from '../../../../lib/protocol/constants';
 import { readKeyCall } from '../calls';
 import { DATA, OTHER_LIBRARY, OURS, text, tokenOf, TTL } from '../fixtures/locks';
 import { aheadOf, FIRST, queue, reservedFor, SECOND, waiting } from '../fixtures/waiters';

@@ -3,7 +3,7 @@ import {
   QUEUE_PREFIX,
   SHORT_KEEPALIVE_MS,
   TOMBSTONE_WINDOW_MS,
-} from '../../../../lib/storage/constants';
+} from '../../../../lib/protocol/constants';
 import type { ScriptCall } from '../calls';
 import { ADMITTED, guard, PROOF, tombstone } from '../fixtures/guard';
 import {

@@ -1,4 +1,4 @@
-import { MAX_READERS } from '../../../../lib/storage/constants';
+import { MAX_READERS } from '../../../../lib/protocol/constants';
 import { repairCall } from '../calls';
 import {
   DATA,

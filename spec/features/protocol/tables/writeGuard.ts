@@ -1,6 +1,6 @@
 import { EMPTY_ENTRY, encodeGuardState, type GuardState } from '../../../../lib/protocol/guardRecord';
 import { type FencingFloor, writeGuardRecord } from '../../../../lib/protocol/guardScripts';
-import { MAX_CLOCK_LEAD_MICROS } from '../../../../lib/storage/constants';
+import { MAX_CLOCK_LEAD_MICROS } from '../../../../lib/protocol/constants';
 import { captureCall, type ScriptCall } from '../calls';
 import { ADMITTED, ADMITTED_STATE, FIELD, guard, MEMBERSHIP } from '../fixtures/guard';
 import type { Keys, Row } from '../Row';

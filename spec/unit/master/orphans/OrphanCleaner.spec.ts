@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { spy } from 'sinon';
 import { QuorumLock } from '../../../../lib/quorum/QuorumLock';
-import { NOT_ADMITTED_REPLY } from '../../../../lib/storage/constants';
+import { NOT_ADMITTED_REPLY } from '../../../../lib/protocol/constants';
 import { masterError, useStubbedMaster } from '../StubbedMaster';
 import { LONG, until } from '../../../support/until';
 import { releasedLock } from '../../../support/releasedLock';

@@ -508,7 +508,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'a merged key expires with the token that was copied last',
-    file: 'lib/storage/lua/mergeLocks.lua',
+    file: 'lib/protocol/lua/mergeLocks.lua',
     text: 'math.max(lastExpiryMs, expiries[token])',
     replacement: 'expiries[token]',
     spec: 'spec/features/recovery/tokens.slow.spec.ts',

@@ -60,7 +60,7 @@ export const CALL_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'a master moves a slightly late ticket by a second',
-    file: 'lib/storage/lua/lib/waitTime.lua',
+    file: 'lib/protocol/lua/lib/waitTime.lua',
     text: ' + 0.5)',
     replacement: ')',
     spec: 'spec/features/protocol/scripts.spec.ts',
@@ -69,7 +69,7 @@ export const CALL_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'a caller that yields to one earlier waiter overtakes the next',
-    file: 'lib/storage/lua/acquireMutex.lua',
+    file: 'lib/protocol/lua/acquireMutex.lua',
     text: 'RESERVATION_MS, enqueue(key, waiterId, waitTime, queueTtlMs)',
     replacement: 'RESERVATION_MS, enqueue(key, waiterId, queueTtlMs, waitTime)',
     spec: 'spec/features/protocol/scripts.spec.ts',
@@ -102,7 +102,7 @@ export const CALL_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'a ticket is corrected without regard to the time waited',
-    file: 'lib/storage/lua/lib/waitTime.lua',
+    file: 'lib/protocol/lua/lib/waitTime.lua',
     text: 'tonumber(string.sub(waitTime, 1, space - 1))',
     replacement: '0',
     spec: 'spec/features/protocol/scripts.spec.ts',

@@ -52,7 +52,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: "a master stores a token for another client's lock",
-    file: 'lib/storage/lua/writeFencingToken.lua',
+    file: 'lib/protocol/lua/writeFencingToken.lua',
     text: "if findLock(key, { token }) == 'gone'",
     replacement: "if redis.call('exists', key) == 0",
     spec: 'spec/unit/lease/storedLocks.spec.ts',
@@ -68,7 +68,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'a quarantine does not put the counter ahead of the clock',
-    file: 'lib/storage/lua/writeGuard.lua',
+    file: 'lib/protocol/lua/writeGuard.lua',
     text: 'clockMicros + MAX_CLOCK_LEAD_MICROS',
     replacement: 'clockMicros',
     spec: 'spec/unit/admission/Recovery.spec.ts',

@@ -92,7 +92,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: "a repair replaces another client's token",
-    file: 'lib/storage/lua/repair.lua',
+    file: 'lib/protocol/lua/repair.lua',
     text: 'otherHolders[i] = others or false',
     replacement: 'otherHolders[i] = false',
     spec: 'spec/features/leases/repair-on-busy-key.spec.ts',
@@ -108,7 +108,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'a forced release revokes a token only where it finds the lock',
-    file: 'lib/storage/lua/release.lua',
+    file: 'lib/protocol/lua/release.lua',
     text: "if revokeForMs and revokeForMs ~= ''",
     replacement: "if wasRemoved and revokeForMs and revokeForMs ~= ''",
     spec: 'spec/unit/lease/otherProcesses.spec.ts',
@@ -132,7 +132,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: "a second reader gives the first one's token its own TTL",
-    file: 'lib/storage/lua/acquireReader.lua',
+    file: 'lib/protocol/lua/acquireReader.lua',
     text: 'listEntry(value, nowMs() + keyTtlMs)',
     replacement: 'listEntry(value, nowMs() + ttlMs)',
     spec: 'spec/features/readers/readers.spec.ts',
@@ -164,7 +164,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'an extended reader inherits the TTL of its key',
-    file: 'lib/storage/lua/extend.lua',
+    file: 'lib/protocol/lua/extend.lua',
     text: 'others and others.ownExpiryMs - nowMs() or previousTtlMs',
     replacement: 'previousTtlMs',
     spec: 'spec/unit/protocol/readerExpiry.spec.ts',

@@ -23,7 +23,7 @@ export async function checkLuaMutants(files: LuaFiles, mutants: readonly LuaMuta
       const rule = await findBrokenRule(server, new Map(files).set(path, source), names);
       const { kind, reason } = judgeLuaMutant(rule, HARMLESS[path]?.[change]);
       counts[kind] += 1;
-      if (kind !== 'caught') console.log(`${kind} lib/storage/lua/${path}:${line}: ${change}\n         ${reason}`);
+      if (kind !== 'caught') console.log(`${kind} lib/protocol/lua/${path}:${line}: ${change}\n         ${reason}`);
     }
     console.log(
       `\nThe tables caught ${counts.caught} of ${mutants.length} generated mutants, and ${counts.harmless} are harmless.\n`,

@@ -6,7 +6,7 @@ import type { CallExpression, Node } from 'luaparse';
 import { childrenOf, includedPathOf, type LuaFiles, parseLua, rangeOf } from '../../../../scripts/luaBuilder';
 
 export interface LuaMutant {
-  /** The path within `lib/storage/lua`. */
+  /** The path within `lib/protocol/lua`. */
   readonly path: string;
   readonly line: number;
   /** Describes the change without its position, such as `a [< to >] b` or `drop dequeue(key, waiterId)`. */

@@ -2,7 +2,7 @@
  * The names and numbers of the protocol, shared by TypeScript and Lua. docs/internals/protocol.md defines the terms.
  *
  * This file owns the names of the library's keys and channels. The fixed field names within a hash are literals in the
- * scripts, and are listed in `protocol/guardRecord.ts` and `lua/lib/readerIndex.lua`.
+ * scripts, and are listed in `guardRecord.ts` and `lua/lib/readerIndex.lua`.
  *
  * The Lua build inlines these constants into the scripts.
  */

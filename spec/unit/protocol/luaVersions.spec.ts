@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai';
 import { parse, type Expression, type Node } from 'luaparse';
-import { LUA } from '../../../lib/storage/scripts.generated';
+import { LUA } from '../../../lib/protocol/scripts.generated';
 
 /** The functions that both versions have. Dragonfly adds the global `unpack`, and Lua 5.1 lacks `table.unpack`. */
 const COMMON_FUNCTIONS: Readonly<Record<string, readonly string[]>> = {
