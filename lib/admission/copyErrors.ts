@@ -1,5 +1,5 @@
 /** Classifies the errors of a copy, and describes them for the operator. */
-import { isKeySpecific, MasterError } from '../master/errors';
+import { isKeySpecific, MasterError } from '../protocol/errors';
 import type { Candidate } from '../master/Master';
 
 /**

@@ -3,8 +3,8 @@
  * and the rules in `membership.ts` and `admissionRules.ts` work on the views that are derived here.
  */
 import type { Candidate } from '../master/Master';
-import type { RunScript } from '../master/Script';
-import type { ServerInfo } from '../master/ServerInfo';
+import type { RunScript } from '../protocol/Script';
+import type { ServerInfo } from '../protocol/ServerInfo';
 import type { Ballot, GuardState, MembershipEntry } from '../protocol/guardRecord';
 import type { GuardRecord } from '../protocol/guardScripts';
 import { type AgeTracker, joinItem, receiptTimeMs } from './AgeTracker';

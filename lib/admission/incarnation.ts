@@ -9,7 +9,7 @@
  * See docs/internals/admission.md, "Detecting data loss".
  */
 import { randomBytes } from 'node:crypto';
-import { isDurable, type ServerInfo } from '../master/ServerInfo';
+import { isDurable, type ServerInfo } from '../protocol/ServerInfo';
 import { INCARNATION_LENGTH } from '../protocol/constants';
 import { EMPTY_GUARD_STATE, type GuardState, type MembershipEntry, UNKNOWN_AGE } from '../protocol/guardRecord';
 import type { GuardRecord } from '../protocol/guardScripts';

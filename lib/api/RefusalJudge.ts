@@ -6,7 +6,7 @@ import type { AcquireRequest, Judge, WaitPolicy } from '../acquire/AcquireReques
 import type { AcquireSession } from '../acquire/AcquireSession';
 import { quoteKeys } from '../contract/errors';
 import { printable } from '../contract/printable';
-import { MasterError } from '../master/errors';
+import { MasterError } from '../protocol/errors';
 import type { OrphanedLock } from '../master/orphans/OrphanedLocks';
 import { holderIdOf } from '../protocol/token';
 import type { FailedAttempt } from '../quorum/QuorumLock';

@@ -5,7 +5,7 @@
  */
 import type { AttemptResult } from '../api/addOns';
 import { isLockError } from '../contract/ErrorCode';
-import { MasterError, type MasterErrorKind } from '../master/errors';
+import { MasterError, type MasterErrorKind } from '../protocol/errors';
 import { sleep } from '../runtime/sleep';
 
 /** While a master is reconnecting, calls fail immediately. They are repeated at this interval. */

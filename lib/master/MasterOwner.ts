@@ -1,7 +1,7 @@
 import type { HandshakeOwner, MasterScripts } from './connection/Handshake';
-import type { RunScript } from './Script';
+import type { RunScript } from '../protocol/Script';
 import type { ConnectionOwner } from './ServerConnection';
-import type { ServerInfo } from './ServerInfo';
+import type { ServerInfo } from '../protocol/ServerInfo';
 
 /** Follows the replies of the masters, and decides how long each may take. See `SlowMasters`. */
 interface ReplyTimeouts<Master> {

@@ -3,7 +3,7 @@
  * connection that a firewall has dropped, or that leads to a former master, would cost a vote.
  */
 import { Notifier, settlesWithin, sleep } from '../runtime/sleep';
-import { handlingOf, MasterError, timeoutError } from './errors';
+import { handlingOf, MasterError, timeoutError } from '../protocol/errors';
 import { isReconnecting, type MasterState } from './MasterState';
 import type { ScriptRequest, ServerConnection } from './ServerConnection';
 

@@ -7,7 +7,7 @@
  * `connection/restrictions.ts` finds out which those are.
  */
 import { CHANNEL_PREFIX, CLOCK_KEY, GUARD_KEY, ROUTING_KEY } from '../protocol/constants';
-import { defineScript, type Script, type ScriptArgument } from './Script';
+import { defineScript, type Script, type ScriptArgument } from '../protocol/Script';
 
 export interface Replacements {
   /** Whether the guard record is stored under the prefix. It then vouches only for the locks with that prefix. */

@@ -3,9 +3,9 @@
 import { randomUUID } from 'node:crypto';
 import { GUARD_KEY } from '../protocol/constants';
 import { LUA } from '../protocol/scripts.generated';
-import { unexpectedReplyError } from './replies';
-import { defineScript, type RunScript, type Script } from './Script';
-import type { ServerInfo } from './ServerInfo';
+import { unexpectedReplyError } from '../protocol/replies';
+import { defineScript, type RunScript, type Script } from '../protocol/Script';
+import type { ServerInfo } from '../protocol/ServerInfo';
 
 const ASSIGN_RUN_ID: Script = defineScript(LUA.assignRunId);
 

@@ -1,6 +1,6 @@
 /** Decodes the replies, common to several scripts, with which a master declines to vote. */
-import { MasterError, notAdmittedError } from '../master/errors';
-import { unexpectedReplyError } from '../master/replies';
+import { MasterError, notAdmittedError } from './errors';
+import { unexpectedReplyError } from './replies';
 import { NOT_ADMITTED_REPLY } from './constants';
 
 /** A reply that counts neither for nor against a lock. */

@@ -3,9 +3,9 @@
  * an acquire (`lua/lib/fencing.lua`). If too few masters accept it, the client chooses a higher token and
  * writes it in a second round (`lua/writeFencingToken.lua`).
  */
-import { MasterError } from '../master/errors';
-import { asArray, unexpectedReplyError, parseInteger } from '../master/replies';
-import { type ScriptArgument, defineScript } from '../master/Script';
+import { MasterError } from './errors';
+import { asArray, unexpectedReplyError, parseInteger } from './replies';
+import { type ScriptArgument, defineScript } from './Script';
 import { type Abstention, abstentionError } from './abstention';
 import { LUA } from './scripts.generated';
 

@@ -11,7 +11,7 @@
  *
  * A writer is an exclusive lock. All kinds use the same scripts to extend, repair, verify and release.
  */
-import { defineScript, type Script, type ScriptArgument } from '../master/Script';
+import { defineScript, type Script, type ScriptArgument } from './Script';
 import { PERMIT_INFIX, PERMIT_WAITER, READER_WAITER } from './constants';
 import { LUA } from './scripts.generated';
 import { KIND_LENGTH, KIND_OFFSET, READER_KIND, SHARED_KIND_PREFIX } from './token';

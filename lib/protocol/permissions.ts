@@ -10,7 +10,7 @@
  * - SETRANGE. Without it, a long list of readers gets no index, which only makes read locks slower.
  */
 import type { PermissionCheck } from '../master/connection/permissions';
-import { defineScript, escapeGlob } from '../master/Script';
+import { defineScript, escapeGlob } from './Script';
 import { CHANNEL_PREFIX, GUARD_KEY, HASH_TAG_PATTERN, INTERNAL_KEY_PATTERN, QUEUE_PREFIX } from './constants';
 import { newProbeKey } from './probeWrites';
 import { LUA } from './scripts.generated';

@@ -1,9 +1,9 @@
 /**
  * Encodes the arguments and decodes the replies of `lua/verify.lua`, which checks a lock without extending it.
  */
-import type { MasterError } from '../master/errors';
-import { asArray } from '../master/replies';
-import { type ScriptArgument, defineScript } from '../master/Script';
+import type { MasterError } from './errors';
+import { asArray } from './replies';
+import { type ScriptArgument, defineScript } from './Script';
 import { abstentionError } from './abstention';
 import { LUA } from './scripts.generated';
 

@@ -11,7 +11,7 @@
  * from before the stall may be dead, and the first timeout only shows that.
  */
 
-import { MasterError } from '../master/errors';
+import { MasterError } from '../protocol/errors';
 import type { Master } from '../master/Master';
 import { isStarting } from '../master/MasterState';
 import { MAX_CALL_FACTOR } from '../master/Resender';

@@ -22,7 +22,7 @@
  */
 
 import Redlock from 'redlock';
-import type { MasterError } from '../master/errors';
+import type { MasterError } from '../protocol/errors';
 
 /**
  * A request on its way to one master. One of the two functions gets its outcome, and returns whether the master votes

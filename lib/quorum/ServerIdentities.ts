@@ -7,9 +7,9 @@
 
 import { hashTagOf } from '../config/MasterEndpoint';
 import { FOLLOW_THE_MASTER } from '../contract/remedies';
-import { MasterError } from '../master/errors';
+import { MasterError } from '../protocol/errors';
 import type { Master } from '../master/Master';
-import type { ServerInfo } from '../master/ServerInfo';
+import type { ServerInfo } from '../protocol/ServerInfo';
 
 type Identified = Pick<Master, 'address' | 'label' | 'endpoint'>;
 

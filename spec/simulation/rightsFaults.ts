@@ -1,7 +1,7 @@
 /** The deliberate faults that show when processes have different rights. See `deliberateFaults.ts`. */
 import { GuardStore } from '../../lib/admission/GuardStore';
 import { LockCopier } from '../../lib/admission/LockCopier';
-import type { ServerInfo } from '../../lib/master/ServerInfo';
+import type { ServerInfo } from '../../lib/protocol/ServerInfo';
 import type { DeliberateFault } from './deliberateFaults';
 import { acquire, later, methodOf, replace } from './faultTools';
 import { PLAIN } from './schedule/Application';

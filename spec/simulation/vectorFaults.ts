@@ -5,7 +5,7 @@ import { type GuardReading, hasExpiredByMasterClock } from '../../lib/admission/
 import { GuardStore } from '../../lib/admission/GuardStore';
 import { Recovery } from '../../lib/admission/Recovery';
 import { VectorTracker } from '../../lib/admission/VectorTracker';
-import { MasterError } from '../../lib/master/errors';
+import { MasterError } from '../../lib/protocol/errors';
 import { Incarnations } from '../../lib/admission/Incarnations';
 import { ROUND_LIMIT_MS } from '../../lib/protocol/constants';
 import type { DeliberateFault } from './deliberateFaults';

@@ -3,7 +3,7 @@
  * last as long as it would with millions of keys.
  */
 import { LockCopier } from '../../lib/admission/LockCopier';
-import { MasterError } from '../../lib/master/errors';
+import { MasterError } from '../../lib/protocol/errors';
 import { sleep } from '../../lib/runtime/sleep';
 
 const RECOVERY_MS = 2_000;

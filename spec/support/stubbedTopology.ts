@@ -1,7 +1,7 @@
 /** Replaces the connections to Sentinels and cluster nodes, so that a test can give each host its replies in fake time. */
 import { createSandbox, type SinonFakeTimers } from 'sinon';
 import type { MasterEndpoint } from '../../lib/config/MasterEndpoint';
-import { MasterError } from '../../lib/master/errors';
+import { MasterError } from '../../lib/protocol/errors';
 import { TopologyConnection } from '../../lib/master/topology/TopologyConnection';
 import { TopologyWatcher } from '../../lib/master/topology/TopologyWatcher';
 import { endpointAt } from './endpointAt';

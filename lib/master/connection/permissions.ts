@@ -1,8 +1,8 @@
 /** Turns the results of ACL permission checks into a message with the command that grants what is missing. */
 
 import { THEN_SAVE_USERS } from '../../contract/remedies';
-import { isKeySpecific, type MasterError } from '../errors';
-import type { ScriptArgument } from '../Script';
+import { isKeySpecific, type MasterError } from '../../protocol/errors';
+import type { ScriptArgument } from '../../protocol/Script';
 
 /** A harmless command whose reply shows whether the ACL user has a permission. */
 export interface PermissionCheck {

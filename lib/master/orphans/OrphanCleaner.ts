@@ -4,10 +4,10 @@ import { Backoff } from '../../runtime/Backoff';
 import { idleClockMs, SlowStart } from '../../runtime/SlowStart';
 import { Timer } from '../../runtime/Timer';
 import type { ServerConnection } from '../ServerConnection';
-import { concernsOneKey, handlingOf, isKeySpecific, type MasterError, notAdmittedError } from '../errors';
+import { concernsOneKey, handlingOf, isKeySpecific, type MasterError, notAdmittedError } from '../../protocol/errors';
 import type { MasterState } from '../MasterState';
 import { type DueOrphan, OrphanedLocks, remainingKeepMs } from './OrphanedLocks';
-import type { Script } from '../Script';
+import type { Script } from '../../protocol/Script';
 
 /** The most deletions per round trip. A long pipeline would make the votes behind it time out. */
 const BATCH_SIZE = 128;

@@ -2,9 +2,9 @@
  * The entry of this folder, which upholds the invariant that no lock is left orphaned. Whenever a master may hold a
  * token that no release is known to have removed, this class registers the token, and `OrphanCleaner` deletes it.
  */
-import type { MasterError } from '../errors';
+import type { MasterError } from '../../protocol/errors';
 import { isReconnecting } from '../MasterState';
-import type { Script } from '../Script';
+import type { Script } from '../../protocol/Script';
 import type { ServerConnection } from '../ServerConnection';
 import { OrphanCleaner, type OrphanHost } from './OrphanCleaner';
 import type { DueOrphan, OrphanedLock, OrphanSource } from './OrphanedLocks';

@@ -8,7 +8,7 @@
  */
 
 import type { MasterEndpoint } from '../../config/MasterEndpoint';
-import type { ServerInfo } from '../ServerInfo';
+import type { ServerInfo } from '../../protocol/ServerInfo';
 import type { OrphanSource } from './OrphanedLocks';
 
 export type ReleaseHost = { readonly endpoint: MasterEndpoint; readonly server: ServerInfo | null };

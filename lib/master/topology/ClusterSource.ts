@@ -1,7 +1,7 @@
 /** Finds the node that serves one voting slot of a Redis Cluster. */
 
 import type { HostAndPort, MasterEndpoint, VotingSlot } from '../../config/MasterEndpoint';
-import { MasterError } from '../errors';
+import { MasterError } from '../../protocol/errors';
 import { ClusterNodes } from './ClusterNodes';
 import type { MasterLocation, TopologySource } from './TopologySource';
 

@@ -3,7 +3,7 @@
  * next poll. Pub/sub can lose events and an ACL can deny them, so they only speed up what polling would find.
  */
 
-import { isDenial } from '../errors';
+import { isDenial } from '../../protocol/errors';
 import type { TopologyConnection } from './TopologyConnection';
 import type { TopologyListener } from './TopologySource';
 

@@ -9,7 +9,7 @@ import {
   type MasterEndpoint,
   type SentinelGroup,
 } from '../../config/MasterEndpoint';
-import { MasterError } from '../errors';
+import { MasterError } from '../../protocol/errors';
 import { SentinelClient, type SentinelPeer } from './SentinelClient';
 import type { TopologySource, MasterLocation, TopologyListener } from './TopologySource';
 

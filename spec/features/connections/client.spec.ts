@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { spy } from 'sinon';
 import { RedisWithAuthFallback } from '../../../lib/master/connection/RedisWithAuthFallback';
-import { defineScript } from '../../../lib/master/Script';
+import { defineScript } from '../../../lib/protocol/Script';
 import { ScriptCall } from '../../../lib/master/connection/ScriptCall';
 import { HostileMaster } from '../../support/HostileMaster';
 import { RedisServer } from '../../support/RedisServer';

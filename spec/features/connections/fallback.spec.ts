@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { fake } from 'sinon';
 import { Connection } from '../../../lib/master/connection/Connection';
-import { MasterError } from '../../../lib/master/errors';
-import { defineScript } from '../../../lib/master/Script';
+import { MasterError } from '../../../lib/protocol/errors';
+import { defineScript } from '../../../lib/protocol/Script';
 import { endpointAt } from '../../support/endpointAt';
 import { useMasters, useProxies } from '../../support/locks';
 import { until } from '../../support/until';

@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { Connection } from '../../../lib/master/connection/Connection';
-import { MasterError } from '../../../lib/master/errors';
+import { MasterError } from '../../../lib/protocol/errors';
 import { useMasters, useProxies } from '../../support/locks';
 import { endpointAt } from '../../support/endpointAt';
 import { activeTimers } from '../../support/activeTimers';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { Connection } from '../../../lib/master/connection/Connection';
-import { MasterError } from '../../../lib/master/errors';
+import { MasterError } from '../../../lib/protocol/errors';
 import { endpointAt } from '../../support/endpointAt';
 import { LONG, useMasters } from '../../support/locks';
 import { until } from '../../support/until';

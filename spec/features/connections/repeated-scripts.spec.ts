@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { Connection } from '../../../lib/master/connection/Connection';
-import type { MasterError } from '../../../lib/master/errors';
-import { defineScript } from '../../../lib/master/Script';
+import type { MasterError } from '../../../lib/protocol/errors';
+import { defineScript } from '../../../lib/protocol/Script';
 import { NOT_ADMITTED_REPLY, OUTDATED_PROOF_ERROR } from '../../../lib/protocol/constants';
 import { endpointAt } from '../../support/endpointAt';
 import { existsOnNone, LONG, useMasters } from '../../support/locks';

@@ -4,7 +4,7 @@
  */
 import { expect } from 'chai';
 import { type Credentials, type MasterEndpoint, Secret } from '../../../lib/config/MasterEndpoint';
-import type { MasterError } from '../../../lib/master/errors';
+import type { MasterError } from '../../../lib/protocol/errors';
 import { TopologyWatcher } from '../../../lib/master/topology/TopologyWatcher';
 import { serverAt, useServers } from '../../support/admission';
 import { endpointAt } from '../../support/endpointAt';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { expect } from 'chai';
 import type { Lease, RedisLock } from '../../../lib';
-import type { RunScript } from '../../../lib/master/Script';
+import type { RunScript } from '../../../lib/protocol/Script';
 import { GUARD_KEY, TOMBSTONE_WINDOW_MS } from '../../../lib/protocol/constants';
 import { MERGE_LOCKS, mergeLocks } from '../../../lib/protocol/mergeLocks';
 import type { StoredLock } from '../../../lib/protocol/readLocks';

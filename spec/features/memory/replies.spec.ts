@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import type { Script } from '../../../lib/master/Script';
+import type { Script } from '../../../lib/protocol/Script';
 import { MemoryServer } from '../../../lib/memory/MemoryServer';
 import { kindOf, permitNumberOf } from '../../../lib/protocol/lockKinds';
 import { channelName } from '../../../lib/protocol/waitQueue';

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { ConfigException, ConnectionException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../../lib';
-import type { RunScript } from '../../../lib/master/Script';
-import { parseServerInfo, type ServerInfo } from '../../../lib/master/ServerInfo';
+import type { RunScript } from '../../../lib/protocol/Script';
+import { parseServerInfo, type ServerInfo } from '../../../lib/protocol/ServerInfo';
 import { withSubstituteRunId } from '../../../lib/master/substituteRunId';
 import { readGuardRecord } from '../../../lib/protocol/guardScripts';
 import { ownMembership } from '../../support/guardStates';

@@ -1,4 +1,4 @@
-import type { RunScript, Script } from '../../../lib/master/Script';
+import type { RunScript, Script } from '../../../lib/protocol/Script';
 import type { ScriptCall } from './calls';
 
 /** The content of a key. `ttlMs` is -1 if the key never expires. */

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
-import { defineScript, type RunScript } from '../../../lib/master/Script';
+import { defineScript, type RunScript } from '../../../lib/protocol/Script';
 import { channelName } from '../../../lib/protocol/waitQueue';
 import { LUA } from '../../../lib/protocol/scripts.generated';
 import { MasterConnection } from '../../support/MasterConnection';

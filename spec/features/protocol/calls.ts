@@ -2,8 +2,8 @@
  * Builds script calls with the library's own encoders, for the specs that run a script without the rest of the library.
  * Arguments that a spec wrote by hand would stay as they are when an encoder changes, and so hide that change.
  */
-import type { RunScript, Script, ScriptArgument } from '../../../lib/master/Script';
-import { parseServerInfo } from '../../../lib/master/ServerInfo';
+import type { RunScript, Script, ScriptArgument } from '../../../lib/protocol/Script';
+import { parseServerInfo } from '../../../lib/protocol/ServerInfo';
 import { withSubstituteRunId } from '../../../lib/master/substituteRunId';
 import { type AcquireCommand, acquireScript, encodeAcquire } from '../../../lib/protocol/acquire';
 import { encodeExtend, EXTEND, type ExtendRequest } from '../../../lib/protocol/extend';

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { Connection } from '../../../lib/master/connection/Connection';
 import { OrphanCleaner } from '../../../lib/master/orphans/OrphanCleaner';
-import { defineScript } from '../../../lib/master/Script';
+import { defineScript } from '../../../lib/protocol/Script';
 import { OUTDATED_PROOF_ERROR } from '../../../lib/protocol/constants';
 import { endpointAt } from '../../support/endpointAt';
 import { LONG, useMasters } from '../../support/locks';

@@ -3,7 +3,7 @@ import { ConnectionException } from 'pip-services4-commons-node';
 import { createSandbox } from 'sinon';
 import type { Lease, RedisLock } from '../../../lib';
 import { Master } from '../../../lib/master/Master';
-import type { Script } from '../../../lib/master/Script';
+import type { Script } from '../../../lib/protocol/Script';
 import { GUARD_KEY, ROUND_LIMIT_MS } from '../../../lib/protocol/constants';
 import { EXTEND } from '../../../lib/protocol/extend';
 import { WRITE_FENCING_TOKEN } from '../../../lib/protocol/fencing';

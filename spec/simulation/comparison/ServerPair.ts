@@ -1,4 +1,4 @@
-import { defineScript, type Script } from '../../../lib/master/Script';
+import { defineScript, type Script } from '../../../lib/protocol/Script';
 import { ReplyError } from '../../support/resp';
 import { until } from '../../support/until';
 import { expectSame } from './expectSame';

@@ -1,6 +1,6 @@
 /** Generators of single Redis commands, including ones with invalid arguments. */
 import fc from 'fast-check';
-import { defineScript } from '../../../lib/master/Script';
+import { defineScript } from '../../../lib/protocol/Script';
 import type { Word } from './Operation';
 
 /** Prepares a key of each type for {@link singleCommands}. */

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { hasFreePermit } from '../../../lib/acquire/PermitPicker';
 import { ProgressTracker } from '../../../lib/acquire/ProgressTracker';
-import { MasterError } from '../../../lib/master/errors';
+import { MasterError } from '../../../lib/protocol/errors';
 import { RESERVED_PREFIX } from '../../../lib/protocol/constants';
 import type { MasterVote } from '../../../lib/quorum/Votes';
 

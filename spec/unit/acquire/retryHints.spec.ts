@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { createSandbox } from 'sinon';
 import { msUntilExpiry } from '../../../lib/acquire/retryHints';
-import { MasterError } from '../../../lib/master/errors';
+import { MasterError } from '../../../lib/protocol/errors';
 import type { MasterVote, Vote } from '../../../lib/quorum/Votes';
 
 const GRANTED: Vote = { kind: 'granted' };

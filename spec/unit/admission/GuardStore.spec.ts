@@ -4,7 +4,7 @@ import { ballotFor } from '../../../lib/admission/crashVector';
 import type { GuardReading } from '../../../lib/admission/guardReading';
 import { GuardStore } from '../../../lib/admission/GuardStore';
 import { hostTimestamp } from '../../../lib/admission/hostClock';
-import { parseServerInfo } from '../../../lib/master/ServerInfo';
+import { parseServerInfo } from '../../../lib/protocol/ServerInfo';
 import {
   decodeGuardState,
   encodeGuardState,

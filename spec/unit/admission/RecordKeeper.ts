@@ -1,8 +1,8 @@
 import type { AdmissionContext } from '../../../lib/admission/guardReading';
-import { MasterError } from '../../../lib/master/errors';
+import { MasterError } from '../../../lib/protocol/errors';
 import type { MasterState } from '../../../lib/master/MasterState';
 import type { Candidate } from '../../../lib/master/Master';
-import { parseServerInfo, type ServerInfo } from '../../../lib/master/ServerInfo';
+import { parseServerInfo, type ServerInfo } from '../../../lib/protocol/ServerInfo';
 import { decodeGuardState, type GuardState, type MembershipEntry } from '../../../lib/protocol/guardRecord';
 import { READ_GUARD } from '../../../lib/protocol/guardScripts';
 import { buildEntry } from '../../support/guardStates';

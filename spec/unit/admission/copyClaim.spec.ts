@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { GuardStore } from '../../../lib/admission/GuardStore';
 import { hostTimestamp } from '../../../lib/admission/hostClock';
 import { LockCopier } from '../../../lib/admission/LockCopier';
-import type { RunScript } from '../../../lib/master/Script';
+import type { RunScript } from '../../../lib/protocol/Script';
 import { GUARD_KEY } from '../../../lib/protocol/constants';
 import { decodeClaim, encodeClaim, encodeGuardState } from '../../../lib/protocol/guardRecord';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';

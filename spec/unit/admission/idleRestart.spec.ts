@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { isIdleRestart } from '../../../lib/admission/incarnation';
-import { parseServerInfo } from '../../../lib/master/ServerInfo';
+import { parseServerInfo } from '../../../lib/protocol/ServerInfo';
 import { EMPTY_ENTRY, type MembershipEntry } from '../../../lib/protocol/guardRecord';
 import type { GuardRecord } from '../../../lib/protocol/guardScripts';
 import { buildGuardState, OWN } from '../../support/guardStates';

@@ -6,7 +6,7 @@ import {
   stateAfterRestart,
   stateAfterReturn,
 } from '../../../lib/admission/incarnation';
-import { isDurable, parseServerInfo, type ServerInfo } from '../../../lib/master/ServerInfo';
+import { isDurable, parseServerInfo, type ServerInfo } from '../../../lib/protocol/ServerInfo';
 import { UNKNOWN_AGE } from '../../../lib/protocol/guardRecord';
 import { buildEntry, buildGuardState } from '../../support/guardStates';
 

@@ -7,7 +7,7 @@ import {
   type MasterView,
   membershipExpiryMs,
 } from '../../../lib/admission/membership';
-import { MasterError } from '../../../lib/master/errors';
+import { MasterError } from '../../../lib/protocol/errors';
 import { GONE, GRANTED, participantsOf, type Vote } from '../../../lib/quorum/Votes';
 import { buildEntry, buildView, OTHER, OWN, ownMembership } from '../../support/guardStates';
 

@@ -11,7 +11,7 @@ import { GuardStore } from '../../../lib/admission/GuardStore';
 import { hostTimestamp } from '../../../lib/admission/hostClock';
 import { type CopyScope, LockCopier } from '../../../lib/admission/LockCopier';
 import { Recovery } from '../../../lib/admission/Recovery';
-import { MasterError } from '../../../lib/master/errors';
+import { MasterError } from '../../../lib/protocol/errors';
 import { ROUND_LIMIT_MS } from '../../../lib/protocol/constants';
 import {
   encodeClaim,

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { takeOverIncarnation } from '../../../lib/admission/incarnation';
-import { parseServerInfo } from '../../../lib/master/ServerInfo';
+import { parseServerInfo } from '../../../lib/protocol/ServerInfo';
 import type { GuardRecord } from '../../../lib/protocol/guardScripts';
 import { warnAboutServer } from '../../../lib/quorum/health/serverWarnings';
 import { ServerIdentities } from '../../../lib/quorum/ServerIdentities';

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { OutageReporter } from '../../../lib/cli/OutageReporter';
-import { MasterError } from '../../../lib/master/errors';
+import { MasterError } from '../../../lib/protocol/errors';
 
 describe('The report of an outage in redlock run', () => {
   let time: SinonFakeTimers;

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { errorForVotes } from '../../../lib/compat/redlockTypes';
-import { MasterError } from '../../../lib/master/errors';
+import { MasterError } from '../../../lib/protocol/errors';
 import { GONE, GRANTED, type Vote } from '../../../lib/quorum/Votes';
 
 describe('The vote of one client of a Redlock', () => {

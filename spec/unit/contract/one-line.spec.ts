@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { RedisLock, resetMemoryLocks } from '../../../lib';
 import { parseConfig } from '../../../lib/config/LockConfig';
-import { MasterError } from '../../../lib/master/errors';
+import { MasterError } from '../../../lib/protocol/errors';
 
 const TEXT = 'a\nb\u0085c\u2028d\u2029e';
 const ESCAPED = /a\\(?:n|u000a)b\\u0085c\\u2028d\\u2029e/;

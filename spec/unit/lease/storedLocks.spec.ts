@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { spy, stub } from 'sinon';
 import type { Lease, RedisLock } from '../../../lib';
-import { MasterError } from '../../../lib/master/errors';
+import { MasterError } from '../../../lib/protocol/errors';
 import type { Master } from '../../../lib/master/Master';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import { GUARD_MS, hasKey, setHighestFencingToken, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { MasterError, type MasterErrorKind } from '../../../lib/master/errors';
+import { MasterError, type MasterErrorKind } from '../../../lib/protocol/errors';
 import {
   INITIAL_LIFECYCLE,
   isReconnecting,

@@ -5,10 +5,10 @@ import type { PermissionCheck } from '../../../lib/master/connection/permissions
 import { RoundTrips } from '../../../lib/master/connection/RoundTrips';
 import { ServerIdentityCheck } from '../../../lib/master/connection/ServerIdentityCheck';
 import { SharedBatch } from '../../../lib/master/connection/SharedBatch';
-import { MasterError, type MasterErrorKind } from '../../../lib/master/errors';
+import { MasterError, type MasterErrorKind } from '../../../lib/protocol/errors';
 import { Master } from '../../../lib/master/Master';
 import type { MasterOwner } from '../../../lib/master/MasterOwner';
-import { defineScript } from '../../../lib/master/Script';
+import { defineScript } from '../../../lib/protocol/Script';
 import { Backoff } from '../../../lib/runtime/Backoff';
 import { endpointAt } from '../../support/endpointAt';
 import { nextTick, TIMERS } from '../../support/fakeTimers';

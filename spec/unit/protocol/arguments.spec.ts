@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
-import type { ScriptArgument } from '../../../lib/master/Script';
+import type { ScriptArgument } from '../../../lib/protocol/Script';
 import { type AcquireCommand, decodeAcquire, encodeAcquire } from '../../../lib/protocol/acquire';
 import { READER, semaphoreOf } from '../../../lib/protocol/lockKinds';
 import { encodeRelease } from '../../../lib/protocol/release';

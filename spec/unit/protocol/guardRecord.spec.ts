@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { withHeartbeat } from '../../../lib/admission/heartbeat';
 import { startIncarnation } from '../../../lib/admission/incarnation';
 import { createMembership } from '../../../lib/admission/membership';
-import { parseServerInfo } from '../../../lib/master/ServerInfo';
+import { parseServerInfo } from '../../../lib/protocol/ServerInfo';
 import { decodeGuardState, encodeGuardState } from '../../../lib/protocol/guardRecord';
 import { membershipField } from '../../../lib/protocol/guardScripts';
 import { buildHeartbeat } from '../../support/guardStates';

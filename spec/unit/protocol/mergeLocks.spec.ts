@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { hostTimestamp } from '../../../lib/admission/hostClock';
-import type { RunScript } from '../../../lib/master/Script';
+import type { RunScript } from '../../../lib/protocol/Script';
 import { type CopyClaim, decodeClaim } from '../../../lib/protocol/guardRecord';
 import { mergeLocks } from '../../../lib/protocol/mergeLocks';
 import type { StoredLock } from '../../../lib/protocol/readLocks';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { describeMissingPermissions } from '../../../lib/master/connection/permissions';
-import { fromErrorReply } from '../../../lib/master/errors';
+import { fromErrorReply } from '../../../lib/protocol/errors';
 import { GUARD_KEY } from '../../../lib/protocol/constants';
 import { permissionChecks } from '../../../lib/protocol/permissions';
 import { useWording } from '../../support/wording';

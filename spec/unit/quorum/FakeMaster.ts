@@ -1,5 +1,5 @@
-import { MasterError } from '../../../lib/master/errors';
-import type { Script, ScriptArgument } from '../../../lib/master/Script';
+import { MasterError } from '../../../lib/protocol/errors';
+import type { Script, ScriptArgument } from '../../../lib/protocol/Script';
 import { NOT_ADMITTED_REPLY } from '../../../lib/protocol/constants';
 import { EXTEND } from '../../../lib/protocol/extend';
 import { ACQUIRE_MULTI, ACQUIRE_MUTEX, ACQUIRE_PERMIT } from '../../../lib/protocol/lockKinds';

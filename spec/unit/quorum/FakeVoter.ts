@@ -1,4 +1,4 @@
-import type { MasterError } from '../../../lib/master/errors';
+import type { MasterError } from '../../../lib/protocol/errors';
 import type { OrphanedLock } from '../../../lib/master/orphans/OrphanedLocks';
 import { Orphans } from '../../../lib/master/orphans/Orphans';
 import type { Voter } from '../../../lib/master/Master';

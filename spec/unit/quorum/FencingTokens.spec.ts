@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { MasterError } from '../../../lib/master/errors';
-import type { Script, ScriptArgument } from '../../../lib/master/Script';
+import { MasterError } from '../../../lib/protocol/errors';
+import type { Script, ScriptArgument } from '../../../lib/protocol/Script';
 import { NOT_ADMITTED_REPLY, ROUND_LIMIT_MS } from '../../../lib/protocol/constants';
 import { WRITE_FENCING_TOKEN } from '../../../lib/protocol/fencing';
 import { ACQUIRE_MUTEX } from '../../../lib/protocol/lockKinds';

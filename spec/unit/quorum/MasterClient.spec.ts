@@ -1,7 +1,7 @@
 import { expect } from 'chai';
-import { MasterError } from '../../../lib/master/errors';
+import { MasterError } from '../../../lib/protocol/errors';
 import type { OrphanedLock } from '../../../lib/master/orphans/OrphanedLocks';
-import type { ScriptArgument } from '../../../lib/master/Script';
+import type { ScriptArgument } from '../../../lib/protocol/Script';
 import { NOT_ADMITTED_REPLY } from '../../../lib/protocol/constants';
 import { ACQUIRE_MUTEX } from '../../../lib/protocol/lockKinds';
 import { encodeRelease, RELEASE } from '../../../lib/protocol/release';

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { CallBudget } from '../../../lib/acquire/CallBudget';
-import { type MasterErrorKind, MasterError } from '../../../lib/master/errors';
+import { type MasterErrorKind, MasterError } from '../../../lib/protocol/errors';
 import { canVote, type MasterState, nonVotingState } from '../../../lib/master/MasterState';
 import { Outage } from '../../../lib/quorum/Outage';
 import { MAX_BACKOFF_MS } from '../../../lib/runtime/Backoff';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
-import { MasterError } from '../../../lib/master/errors';
+import { MasterError } from '../../../lib/protocol/errors';
 import { nonVotingState, type MasterState } from '../../../lib/master/MasterState';
 import { ProcessStallGuard } from '../../../lib/quorum/ProcessStallGuard';
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { restore, stub } from 'sinon';
 import { oncePer, singleFlight, type RedisLock } from '../../../lib';
 import { LockCopier } from '../../../lib/admission/LockCopier';
-import { MasterError } from '../../../lib/master/errors';
+import { MasterError } from '../../../lib/protocol/errors';
 import { MAX_RECOVERY_WAIT_MS } from '../../../lib/acquire/CallBudget';
 import { RunOnce } from '../../../lib/recipes/RunOnce';
 import { sleep } from '../../../lib/runtime/sleep';

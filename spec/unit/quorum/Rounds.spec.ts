@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { MasterError } from '../../../lib/master/errors';
-import type { ScriptArgument } from '../../../lib/master/Script';
+import { MasterError } from '../../../lib/protocol/errors';
+import type { ScriptArgument } from '../../../lib/protocol/Script';
 import type { AttemptResult, GrantedAttempt } from '../../../lib/quorum/QuorumLock';
 import { RELEASE } from '../../../lib/protocol/release';
 import { type JointQuorumCheck, Rounds } from '../../../lib/quorum/Rounds';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
-import { MasterError } from '../../../lib/master/errors';
-import type { ServerInfo } from '../../../lib/master/ServerInfo';
+import { MasterError } from '../../../lib/protocol/errors';
+import type { ServerInfo } from '../../../lib/protocol/ServerInfo';
 import { ServerIdentities } from '../../../lib/quorum/ServerIdentities';
 import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
 

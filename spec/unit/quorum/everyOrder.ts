@@ -1,6 +1,6 @@
 /** Exhaustive tests of `Votes`, which compare each verdict with an independent statement of the rules. */
 import { expect } from 'chai';
-import { MasterError } from '../../../lib/master/errors';
+import { MasterError } from '../../../lib/protocol/errors';
 import {
   grantVerdict,
   releaseVerdict,

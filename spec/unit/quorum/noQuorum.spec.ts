@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { MasterError, type MasterErrorKind } from '../../../lib/master/errors';
+import { MasterError, type MasterErrorKind } from '../../../lib/protocol/errors';
 import type { MasterState } from '../../../lib/master/MasterState';
 import { describeVote, explainNoQuorum, noQuorumError, toMasterReport } from '../../../lib/quorum/noQuorum';
 import { ABSENT, GRANTED } from '../../../lib/quorum/Votes';

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { MasterError } from '../../../lib/master/errors';
+import type { MasterError } from '../../../lib/protocol/errors';
 import { ProcessStallGuard } from '../../../lib/quorum/ProcessStallGuard';
 import { blockEventLoop } from '../../support/block';
 import { until } from '../../support/until';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { stub } from 'sinon';
 import { campaign, type Lease, type Locker, oncePer, RedisLock, Redlock, singleFlight } from '../../../lib';
-import { MasterError } from '../../../lib/master/errors';
+import { MasterError } from '../../../lib/protocol/errors';
 import { MemoryServer } from '../../../lib/memory/MemoryServer';
 import { gate } from '../../support/gate';
 

@@ -1,4 +1,4 @@
-import { defineScript, type Script } from '../../../../lib/master/Script';
+import { defineScript, type Script } from '../../../../lib/protocol/Script';
 import type { AcquireCommand } from '../../../../lib/protocol/acquire';
 import { permitKey, semaphoreOf } from '../../../../lib/protocol/lockKinds';
 import { holderIdOf } from '../../../../lib/protocol/token';

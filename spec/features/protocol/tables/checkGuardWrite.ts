@@ -1,4 +1,4 @@
-import { defineScript, type RunScript, type Script } from '../../../../lib/master/Script';
+import { defineScript, type RunScript, type Script } from '../../../../lib/protocol/Script';
 import { permissionChecks } from '../../../../lib/protocol/permissions';
 import { guard } from '../fixtures/guard';
 import type { Row } from '../Row';

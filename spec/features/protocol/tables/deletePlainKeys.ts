@@ -1,4 +1,4 @@
-import type { RunScript } from '../../../../lib/master/Script';
+import type { RunScript } from '../../../../lib/protocol/Script';
 import { DATA, FOREVER, OTHER_LIBRARY, OURS, text } from '../fixtures/locks';
 import { KEY_A, KEY_B, plainKeys } from '../fixtures/plainKeys';
 import type { Row } from '../Row';

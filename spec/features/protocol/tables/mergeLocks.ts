@@ -1,4 +1,4 @@
-import { withHashTag } from '../../../../lib/master/Script';
+import { withHashTag } from '../../../../lib/protocol/Script';
 import { CLAIM_OWNER_LENGTH, type CopyClaim, encodeClaim } from '../../../../lib/protocol/guardRecord';
 import { giveUpClaim, mergeLocks } from '../../../../lib/protocol/mergeLocks';
 import type { StoredLock } from '../../../../lib/protocol/readLocks';

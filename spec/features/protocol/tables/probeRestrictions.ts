@@ -1,7 +1,7 @@
 import { findRestrictions } from '../../../../lib/master/connection/restrictions';
-import { defineScript } from '../../../../lib/master/Script';
+import { defineScript } from '../../../../lib/protocol/Script';
 import type { ServerConnection } from '../../../../lib/master/ServerConnection';
-import { parseServerInfo } from '../../../../lib/master/ServerInfo';
+import { parseServerInfo } from '../../../../lib/protocol/ServerInfo';
 import { captureCall, type ScriptCall } from '../calls';
 import type { Row } from '../Row';
 

@@ -1,7 +1,7 @@
 import { stub } from 'sinon';
 import { MAX_OWNER_LENGTH } from '../../../../lib/config/LockOptions';
-import { fromErrorReply } from '../../../../lib/master/errors';
-import { type RunScript, withHashTag } from '../../../../lib/master/Script';
+import { fromErrorReply } from '../../../../lib/protocol/errors';
+import { type RunScript, withHashTag } from '../../../../lib/protocol/Script';
 import { ScriptAdapter } from '../../../../lib/master/ScriptAdapter';
 import { type LockSource, readLocks } from '../../../../lib/protocol/readLocks';
 import { readLocksCall } from '../calls';

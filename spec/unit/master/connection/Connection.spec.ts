@@ -4,7 +4,7 @@ import { createSecureContext } from 'node:tls';
 import { expect } from 'chai';
 import type { MasterEndpoint } from '../../../../lib/config/MasterEndpoint';
 import { Connection } from '../../../../lib/master/connection/Connection';
-import type { MasterError } from '../../../../lib/master/errors';
+import type { MasterError } from '../../../../lib/protocol/errors';
 import { endpointAt } from '../../../support/endpointAt';
 import { passiveOwner } from '../../../features/connections/passiveOwner';
 import { useWording } from '../../../support/wording';

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { Command } from 'ioredis';
 import { ReplyOrder } from '../../../../lib/master/connection/ReplyOrder';
-import { isErrorReply } from '../../../../lib/master/replies';
+import { isErrorReply } from '../../../../lib/protocol/replies';
 
 describe('After a pub/sub message was taken for a reply', () => {
   it('an error reply does not count either, because it would suggest that the wrong command has not run', async () => {

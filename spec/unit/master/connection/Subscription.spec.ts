@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import type { Connection } from '../../../../lib/master/connection/Connection';
 import { Subscription } from '../../../../lib/master/connection/Subscription';
-import { fromErrorReply, MasterError } from '../../../../lib/master/errors';
+import { fromErrorReply, MasterError } from '../../../../lib/protocol/errors';
 
 /** A connection that records the channels that it subscribes to, and can be made to fail. */
 class FakeConnection {

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { describeMissingDatabase, type FailedCheck } from '../../../../lib/master/connection/permissions';
-import { fromErrorReply } from '../../../../lib/master/errors';
+import { fromErrorReply } from '../../../../lib/protocol/errors';
 
 const deniedWith = (reply: string): readonly FailedCheck[] => {
   const check = { permission: '+get', command: ['get', 'a'], pattern: null, isRequired: true } as const;

@@ -4,7 +4,7 @@ import type { ServerConnection } from '../../../../lib/master/ServerConnection';
 import { checkUnadapted, findRestrictions } from '../../../../lib/master/connection/restrictions';
 import { ScriptCache } from '../../../../lib/master/connection/ScriptCache';
 import { ScriptAdapter } from '../../../../lib/master/ScriptAdapter';
-import { parseServerInfo } from '../../../../lib/master/ServerInfo';
+import { parseServerInfo } from '../../../../lib/protocol/ServerInfo';
 import { useWording } from '../../../support/wording';
 
 const expectWording = useWording(__filename);

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import type { QuorumLock } from '../../../../lib/quorum/QuorumLock';
 import { RecentReleases } from '../../../../lib/master/orphans/RecentReleases';
-import { parseServerInfo } from '../../../../lib/master/ServerInfo';
+import { parseServerInfo } from '../../../../lib/protocol/ServerInfo';
 import { endpointAt } from '../../../support/endpointAt';
 
 const server = { ...parseServerInfo('run_id:run\r\n', 1, null), hasReplicas: true };

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { MasterError } from '../../../../lib/master/errors';
+import { MasterError } from '../../../../lib/protocol/errors';
 import { masterError, useStubbedMaster } from '../StubbedMaster';
 import { LONG } from '../../../support/until';
 import { releasedLock } from '../../../support/releasedLock';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { VotingSlot } from '../../../../lib/config/MasterEndpoint';
-import { MasterError } from '../../../../lib/master/errors';
+import { MasterError } from '../../../../lib/protocol/errors';
 import { parseClusterNodes, parseClusterSlots } from '../../../../lib/master/topology/clusterReplies';
 import { endpointFor, locatedBy, PORT, type Responder, useStubbedTopology } from '../../../support/stubbedTopology';
 

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { spy, useFakeTimers, type SinonFakeTimers } from 'sinon';
 import type { MasterEndpoint } from '../../../../lib/config/MasterEndpoint';
-import { type MasterErrorKind, MasterError } from '../../../../lib/master/errors';
+import { type MasterErrorKind, MasterError } from '../../../../lib/protocol/errors';
 import type { MasterState } from '../../../../lib/master/MasterState';
 import { Rediscovery } from '../../../../lib/master/topology/Rediscovery';
 

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import type { SentinelGroup } from '../../../../lib/config/MasterEndpoint';
-import { MasterError } from '../../../../lib/master/errors';
+import { MasterError } from '../../../../lib/protocol/errors';
 import { endpointFor, locatedBy, PORT, type Responder, useStubbedTopology } from '../../../support/stubbedTopology';
 
 /** Long enough for one poll. */

@@ -5,7 +5,7 @@ import { createSecureContext } from 'node:tls';
 import { expect } from 'chai';
 import { type SinonFakeTimers, useFakeTimers } from 'sinon';
 import type { HostAndPort, MasterEndpoint, SentinelGroup } from '../../../../lib/config/MasterEndpoint';
-import type { MasterError } from '../../../../lib/master/errors';
+import type { MasterError } from '../../../../lib/protocol/errors';
 import { TopologyWatcher } from '../../../../lib/master/topology/TopologyWatcher';
 import { endpointAt } from '../../../support/endpointAt';
 import { until } from '../../../support/until';

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { MasterError } from '../../../../lib/master/errors';
+import { MasterError } from '../../../../lib/protocol/errors';
 import { PORT, useStubbedTopology } from '../../../support/stubbedTopology';
 
 describe('A denial by the master of a Sentinel group', () => {

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { type SinonFakeTimers, useFakeTimers } from 'sinon';
 import { RoundTrips } from '../../../../lib/master/connection/RoundTrips';
-import { MasterError, type MasterErrorKind } from '../../../../lib/master/errors';
+import { MasterError, type MasterErrorKind } from '../../../../lib/protocol/errors';
 import type { MasterState } from '../../../../lib/master/MasterState';
 import { AttemptThrottle } from '../../../../lib/quorum/limits/AttemptThrottle';
 import type { AttemptResult, FailedAttempt } from '../../../../lib/quorum/QuorumLock';

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { fromSocketError } from '../../../lib/master/connection/socketErrors';
-import { fromErrorReply, isKeySpecific, MasterError, type MasterErrorKind } from '../../../lib/master/errors';
+import { fromErrorReply, isKeySpecific, MasterError, type MasterErrorKind } from '../../../lib/protocol/errors';
 import { useWording } from '../../support/wording';
 
 const expectWording = useWording(__filename);

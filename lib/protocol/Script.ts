@@ -5,7 +5,7 @@
  * the connection and the scripts see the tag: the functions here add it on the way out and remove it on the way back.
  */
 import { createHash } from 'node:crypto';
-import { GUARD_KEY, ROUTING_KEY } from '../protocol/constants';
+import { GUARD_KEY, ROUTING_KEY } from './constants';
 
 export interface Script {
   readonly source: string;

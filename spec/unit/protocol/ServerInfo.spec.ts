@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { parseServerInfo, type ServerInfo } from '../../../lib/master/ServerInfo';
+import { parseServerInfo, type ServerInfo } from '../../../lib/protocol/ServerInfo';
 
 const parse = (...lines: readonly string[]): ServerInfo => parseServerInfo(lines.join('\r\n'), 7, null);
 
