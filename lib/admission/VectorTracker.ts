@@ -6,7 +6,7 @@ import type { Candidate } from '../master/Master';
 import type { Ballot, CrashVector } from '../protocol/guardRecord';
 import { ballotFor, hasBallot, incarnationOf, newerBallots } from './crashVector';
 import type { GuardReading } from './guardReading';
-import { discardVotesInFlight } from './Incarnations';
+import { discardVotesInFlight } from './StaleVoteCheck';
 import type { MasterId, Membership } from './membership';
 
 type Server = Pick<GuardReading, 'master' | 'guardState'>;

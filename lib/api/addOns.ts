@@ -22,7 +22,7 @@ import { overrideOptions } from './arguments/optionsArgument';
 import { LIFECYCLE } from './internalMembers';
 import type { Lock } from './Lock';
 import type { Locker } from './Locker';
-import type { PatientHooks } from './RefusalJudge';
+import type { PatientHooks } from '../acquire/RefusalJudge';
 import type { Session as OpenLock } from './session/Session';
 
 export { MAX_RECOVERY_WAIT_MS, type RetryOptions } from '../acquire/CallBudget';
@@ -33,7 +33,7 @@ export type { AttemptResult } from '../quorum/QuorumLock';
 export type { Vote } from '../quorum/Votes';
 export { type CriticalSection, findAwaitingSections, writersOf } from '../reentrancy/criticalSections';
 export { sharesLockNamespace } from '../reentrancy/holderChain';
-export type { Refusal } from './RefusalJudge';
+export type { Refusal } from '../acquire/RefusalJudge';
 export type { OpenLock };
 
 export interface Health {

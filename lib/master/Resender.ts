@@ -1,5 +1,5 @@
 /**
- * Carries a script across the replacement of its connection (see `Handling` in `errors.ts`). Otherwise an idle
+ * Carries a script across the replacement of its connection (see `Handling` in `protocol/errors.ts`). Otherwise an idle
  * connection that a firewall has dropped, or that leads to a former master, would cost a vote.
  */
 import { Notifier, settlesWithin, sleep } from '../runtime/sleep';

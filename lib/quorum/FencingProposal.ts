@@ -1,17 +1,17 @@
-import { Incarnations } from '../admission/Incarnations';
+import { StaleVoteCheck } from '../admission/StaleVoteCheck';
 import type { Voter } from '../master/Master';
 import type { FencingVerdict } from '../protocol/fencing';
 
 /** A fencing token that is proposed to all masters, and their verdicts on it. See `FencingTokens.ts`. */
 export class FencingProposal {
-  readonly #incarnations: Incarnations;
+  readonly #staleVoteCheck: StaleVoteCheck;
   readonly #verdicts: (FencingVerdict | null)[];
 
   constructor(
     readonly fencingToken: number,
     private readonly masters: readonly Voter[],
   ) {
-    this.#incarnations = new Incarnations(masters);
+    this.#staleVoteCheck = new StaleVoteCheck(masters);
     this.#verdicts = new Array<FencingVerdict | null>(masters.length).fill(null);
   }
 
@@ -27,7 +27,7 @@ export class FencingProposal {
   /** The masters with one of these verdicts. As in `Votes.countedVotes`, a new incarnation voids a verdict. */
   mastersThat(...kinds: readonly FencingVerdict['kind'][]): readonly Voter[] {
     return this.masters.filter((_, index) => {
-      return kinds.includes(this.#verdicts[index]?.kind ?? 'none') && this.#incarnations.isCurrent(index);
+      return kinds.includes(this.#verdicts[index]?.kind ?? 'none') && this.#staleVoteCheck.isCurrent(index);
     });
   }
 

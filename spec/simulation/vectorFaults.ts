@@ -6,7 +6,7 @@ import { GuardStore } from '../../lib/admission/GuardStore';
 import { Recovery } from '../../lib/admission/Recovery';
 import { VectorTracker } from '../../lib/admission/VectorTracker';
 import { MasterError } from '../../lib/protocol/errors';
-import { Incarnations } from '../../lib/admission/Incarnations';
+import { StaleVoteCheck } from '../../lib/admission/StaleVoteCheck';
 import { ROUND_LIMIT_MS } from '../../lib/protocol/constants';
 import type { DeliberateFault } from './deliberateFaults';
 import { acquire, falsifyViews, later, methodOf, replace } from './faultTools';
@@ -147,7 +147,7 @@ export const VECTOR_FAULTS: readonly DeliberateFault[] = [
     name: 'a vote counts although its master got a new ballot during the round',
     ...TWO_HOLDERS,
     steps: [...SLOW_ROUND, ...move(0, 1, 1), later(600, acquire(1))],
-    inject: () => replace(Incarnations.prototype, 'isCurrent', () => true),
+    inject: () => replace(StaleVoteCheck.prototype, 'isCurrent', () => true),
   },
   {
     name: 'a process keeps using a superseded server',

@@ -8,7 +8,7 @@ import type { LockKind } from '../../protocol/lockKinds';
 import { holderChainOf } from '../../reentrancy/holderChain';
 import { badOptionError, parseLockKind } from './checkOptions';
 import type { LeaseOptions } from '../options';
-import { checkReservedNames, checkReservedSuffixes } from './validation';
+import { checkReservedNames, checkReservedSuffixes } from './checkKeys';
 
 /**
  * Builds the request. The keys and the options must have been checked already.

@@ -9,7 +9,7 @@ import { ErrorCode } from '../../contract/ErrorCode';
 import { printable, quoteKey } from '../../contract/printable';
 import type { LeaseHandover } from '../../lease/leaseData';
 import type { AdoptOptions } from '../options';
-import { checkKeys } from './validation';
+import { checkKeys } from './checkKeys';
 
 /** The correct form of each call, and whether it takes a list of keys. */
 const CALLS = {

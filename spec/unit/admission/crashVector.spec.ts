@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import sinon from 'sinon';
 import { ballotFor, incarnationOf, mergeVectors } from '../../../lib/admission/crashVector';
-import { Incarnations } from '../../../lib/admission/Incarnations';
+import { StaleVoteCheck } from '../../../lib/admission/StaleVoteCheck';
 import { VectorTracker } from '../../../lib/admission/VectorTracker';
 import type { CrashVector } from '../../../lib/protocol/guardRecord';
 import { buildGuardState, OWN, ownMembership } from '../../support/guardStates';
@@ -32,7 +32,7 @@ describe('A ballot', () => {
 describe('VectorTracker', () => {
   let master: RecordKeeper;
   let restartAdmission: sinon.SinonSpy;
-  let round: Incarnations;
+  let round: StaleVoteCheck;
   const serverWith = (incarnation: string, vector: CrashVector): Parameters<VectorTracker['isCurrent']>[0] => {
     return { master, guardState: buildGuardState({ incarnation, vectors: { [OWN]: vector } }) };
   };
@@ -42,7 +42,7 @@ describe('VectorTracker', () => {
     restartAdmission = sinon.spy(master, 'restartAdmission');
     tracker = new VectorTracker(ownMembership('A'), [master]);
     tracker.merge({ A: OLD }, []);
-    round = new Incarnations([master]);
+    round = new StaleVoteCheck([master]);
   });
 
   it('keeps the votes in flight if a new membership finds the incarnation that was already known', () => {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { isIdleRestart } from '../../../lib/admission/incarnation';
+import { isIdleRestart } from '../../../lib/admission/incarnationRules';
 import { parseServerInfo } from '../../../lib/protocol/ServerInfo';
 import { EMPTY_ENTRY, type MembershipEntry } from '../../../lib/protocol/guardRecord';
 import type { GuardRecord } from '../../../lib/protocol/guardScripts';

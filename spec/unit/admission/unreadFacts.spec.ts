@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { takeOverIncarnation } from '../../../lib/admission/incarnation';
+import { takeOverIncarnation } from '../../../lib/admission/incarnationRules';
 import { parseServerInfo } from '../../../lib/protocol/ServerInfo';
 import type { GuardRecord } from '../../../lib/protocol/guardScripts';
 import { warnAboutServer } from '../../../lib/quorum/health/serverWarnings';

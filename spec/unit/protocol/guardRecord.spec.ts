@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import fc from 'fast-check';
 import { withHeartbeat } from '../../../lib/admission/heartbeat';
-import { startIncarnation } from '../../../lib/admission/incarnation';
+import { startIncarnation } from '../../../lib/admission/incarnationRules';
 import { createMembership } from '../../../lib/admission/membership';
 import { parseServerInfo } from '../../../lib/protocol/ServerInfo';
 import { decodeGuardState, encodeGuardState } from '../../../lib/protocol/guardRecord';

@@ -7,7 +7,7 @@ import { ACQUIRE_MUTEX } from '../../../lib/protocol/lockKinds';
 import { FencingTokens } from '../../../lib/quorum/FencingTokens';
 import { type JointQuorumCheck, Rounds } from '../../../lib/quorum/Rounds';
 import { FakeMaster } from './FakeMaster';
-import { discardVotesInFlight } from '../../../lib/admission/Incarnations';
+import { discardVotesInFlight } from '../../../lib/admission/StaleVoteCheck';
 
 const TTL_MS = 1_000;
 const VALID_FOR_MS = TTL_MS - 10 - 2;

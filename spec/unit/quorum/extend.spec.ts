@@ -7,7 +7,7 @@ import { RoundLimiter } from '../../../lib/quorum/limits/RoundLimiter';
 import { Rounds } from '../../../lib/quorum/Rounds';
 import type { Clock } from '../../../lib/runtime/Stopwatch';
 import { FakeMaster, type Command } from './FakeMaster';
-import { discardVotesInFlight } from '../../../lib/admission/Incarnations';
+import { discardVotesInFlight } from '../../../lib/admission/StaleVoteCheck';
 
 const SETTINGS = { driftFactor: 0.01, nodeTimeoutMs: 0, owner: 'us' };
 const TTL_MS = 60_000;

@@ -84,7 +84,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'a restart with data keeps the incarnation',
-    file: 'lib/admission/incarnation.ts',
+    file: 'lib/admission/incarnationRules.ts',
     text: '(state.runId === server.runId || !server.showsRestarts) && ',
     replacement: '',
     spec: 'spec/unit/admission/guardFacts.spec.ts',
@@ -92,7 +92,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'a restart with one live heartbeat counts as idle',
-    file: 'lib/admission/incarnation.ts',
+    file: 'lib/admission/incarnationRules.ts',
     text: 'entries.every(',
     replacement: 'entries.some(',
     spec: 'spec/unit/admission/guardFacts.spec.ts',
@@ -100,7 +100,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'a restart from a snapshot counts as idle',
-    file: 'lib/admission/incarnation.ts',
+    file: 'lib/admission/incarnationRules.ts',
     text: '!server.hasReplayedAppendOnlyFile || ',
     replacement: '',
     spec: 'spec/unit/admission/guardFacts.spec.ts',

@@ -4,7 +4,7 @@ import type { Mutant } from '../Mutant';
 export const RIGHTS_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a process without INFO takes a real run ID for a restart',
-    file: 'lib/admission/incarnation.ts',
+    file: 'lib/admission/incarnationRules.ts',
     text: ' || !server.showsRestarts',
     replacement: '',
     spec: 'spec/unit/admission/differingRights.spec.ts',
@@ -12,7 +12,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'a state with a real run ID is taken over',
-    file: 'lib/admission/incarnation.ts',
+    file: 'lib/admission/incarnationRules.ts',
     text: 'state?.runId !== undatedRunId',
     replacement: 'state === null',
     spec: 'spec/unit/admission/unreadFacts.spec.ts',
@@ -20,7 +20,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'the state of a promoted replica is taken over',
-    file: 'lib/admission/incarnation.ts',
+    file: 'lib/admission/incarnationRules.ts',
     text: "if (server.promotedFrom !== '') return null;",
     replacement: '',
     spec: 'spec/unit/admission/unreadFacts.spec.ts',
@@ -28,7 +28,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'a restart in the first second of an incarnation is overlooked',
-    file: 'lib/admission/incarnation.ts',
+    file: 'lib/admission/incarnationRules.ts',
     text: 'Snapshot ? 1 : 0',
     replacement: 'Snapshot ? 0 : 0',
     spec: 'spec/unit/admission/unreadFacts.spec.ts',
@@ -36,7 +36,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'an incarnation from the first second of a server is never taken over',
-    file: 'lib/admission/incarnation.ts',
+    file: 'lib/admission/incarnationRules.ts',
     text: 'Snapshot ? 1 : 0',
     replacement: 'Snapshot ? 1 : 1',
     spec: 'spec/unit/admission/unreadFacts.spec.ts',

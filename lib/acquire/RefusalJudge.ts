@@ -2,8 +2,8 @@
  * Finds the refusals that show no other holder, and reports them as attempts without a quorum. A job that took one for
  * a busy lock would be skipped in silence, and a campaign or a flight would wait in silence.
  */
-import type { AcquireRequest, Judge, WaitPolicy } from '../acquire/AcquireRequest';
-import type { AcquireSession } from '../acquire/AcquireSession';
+import type { AcquireRequest, Judge, WaitPolicy } from './AcquireRequest';
+import type { AcquireSession } from './AcquireSession';
 import { quoteKeys } from '../contract/errors';
 import { printable } from '../contract/printable';
 import { MasterError } from '../protocol/errors';

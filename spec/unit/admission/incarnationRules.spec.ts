@@ -5,7 +5,7 @@ import {
   startIncarnation,
   stateAfterRestart,
   stateAfterReturn,
-} from '../../../lib/admission/incarnation';
+} from '../../../lib/admission/incarnationRules';
 import { isDurable, parseServerInfo, type ServerInfo } from '../../../lib/protocol/ServerInfo';
 import { UNKNOWN_AGE } from '../../../lib/protocol/guardRecord';
 import { buildEntry, buildGuardState } from '../../support/guardStates';

@@ -10,8 +10,8 @@ const countOf = (master: object): number => counts.get(master) ?? 0;
 
 export const discardVotesInFlight = (master: object): void => void counts.set(master, countOf(master) + 1);
 
-/** The incarnations of the masters at the start of a round. */
-export class Incarnations {
+/** Remembers the incarnations of the masters at the start of a round, to tell later which votes still count. */
+export class StaleVoteCheck {
   readonly #counts: readonly number[];
 
   constructor(private readonly masters: readonly object[]) {
