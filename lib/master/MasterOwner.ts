@@ -1,4 +1,4 @@
-import type { HandshakeOwner, MasterScripts } from './connection/Handshake';
+import type { HandshakeOwner } from './connection/Handshake';
 import type { RunScript } from '../protocol/Script';
 import type { ConnectionOwner } from './ServerConnection';
 import type { ServerInfo } from '../protocol/ServerInfo';
@@ -13,7 +13,6 @@ interface ReplyTimeouts<Master> {
 /** What a master needs from the set of masters that it belongs to. */
 export interface MasterOwner<Master> extends HandshakeOwner {
   masters(): readonly Master[];
-  readonly scripts: MasterScripts;
   readonly connections: Pick<ConnectionOwner, 'hasSingleMaster' | 'sharedBatch' | 'connectTimeoutMs'>;
   slowMasters(): ReplyTimeouts<Master>;
   onMasterStateChange(master: Master): void;

@@ -230,3 +230,8 @@ export function fromErrorReply(address: string, reply: Error, password?: string 
   const explained = remedy === undefined ? message : `${message.replace(/\.$/, '')}; ${remedy}`;
   return new MasterError(address, kind, explained, { replyCode: code });
 }
+
+/** Whether an error says that the server has a command, but does not let scripts call it. */
+export function isForbiddenInScripts(message: string): boolean {
+  return /not allowed from script/i.test(message);
+}

@@ -9,13 +9,28 @@
  * - SCAN and GETRANGE if no locks are ever copied. Listing and inspecting locks still need them.
  * - SETRANGE. Without it, a long list of readers gets no index, which only makes read locks slower.
  */
-import type { PermissionCheck } from '../master/connection/permissions';
-import { defineScript, escapeGlob } from './Script';
+import { defineScript, escapeGlob, type ScriptArgument } from './Script';
 import { CHANNEL_PREFIX, GUARD_KEY, HASH_TAG_PATTERN, INTERNAL_KEY_PATTERN, QUEUE_PREFIX } from './constants';
 import { newProbeKey } from './probeWrites';
 import { LUA } from './scripts.generated';
 
 const TRIVIAL_SCRIPT = defineScript('return 1');
+
+/** A harmless command whose reply shows whether the ACL user has a permission. */
+export interface PermissionCheck {
+  /** The ACL rule that allows the command, such as `+pttl`. */
+  readonly permission: string;
+  readonly command: readonly [name: string, ...args: ScriptArgument[]];
+  /**
+   * Is tried first if `command` fails even when it is allowed, which would show up as an error in traces and in the
+   * server's statistics. The reply 1 confirms the permission. After any other outcome, `command` decides.
+   */
+  readonly quietCommand?: PermissionCheck['command'];
+  /** The ACL rule that allows the command's key or channel; null if it has neither, or the rule is not known. */
+  readonly pattern: string | null;
+  /** Whether every lock needs the permission. Otherwise only some features do. */
+  readonly isRequired: boolean;
+}
 
 /** Which parts of admission, the protection against masters that lose data, are in use. */
 interface GuardUsage {

@@ -18,7 +18,9 @@
  * Other releases read this layout, so it must never change. The Lua build inlines the constants of this file.
  */
 import { randomUUID } from 'node:crypto';
-import { MAX_OWNER_LENGTH } from '../config/LockOptions';
+
+/** The maximum length of `options.owner`. It is limited because the owner is sent with every lock token. */
+export const MAX_OWNER_LENGTH = 100;
 
 export const SECRET_LENGTH = 36;
 

@@ -2,23 +2,7 @@
 
 import { THEN_SAVE_USERS } from '../../contract/remedies';
 import { isKeySpecific, type MasterError } from '../../protocol/errors';
-import type { ScriptArgument } from '../../protocol/Script';
-
-/** A harmless command whose reply shows whether the ACL user has a permission. */
-export interface PermissionCheck {
-  /** The ACL rule that allows the command, such as `+pttl`. */
-  readonly permission: string;
-  readonly command: readonly [name: string, ...args: ScriptArgument[]];
-  /**
-   * Is tried first if `command` fails even when it is allowed, which would show up as an error in traces and in the
-   * server's statistics. The reply 1 confirms the permission. After any other outcome, `command` decides.
-   */
-  readonly quietCommand?: PermissionCheck['command'];
-  /** The ACL rule that allows the command's key or channel; null if it has neither, or the rule is not known. */
-  readonly pattern: string | null;
-  /** Whether every lock needs the permission. Otherwise only some features do. */
-  readonly isRequired: boolean;
-}
+import type { PermissionCheck } from '../../protocol/permissions';
 
 export interface FailedCheck {
   readonly check: PermissionCheck;

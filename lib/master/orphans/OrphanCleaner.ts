@@ -7,7 +7,7 @@ import type { ServerConnection } from '../ServerConnection';
 import { concernsOneKey, handlingOf, isKeySpecific, type MasterError, notAdmittedError } from '../../protocol/errors';
 import type { MasterState } from '../MasterState';
 import { type DueOrphan, OrphanedLocks, remainingKeepMs } from './OrphanedLocks';
-import type { Script } from '../../protocol/Script';
+import { DELETE_ORPHAN } from '../../protocol/release';
 
 /** The most deletions per round trip. A long pipeline would make the votes behind it time out. */
 const BATCH_SIZE = 128;
@@ -55,7 +55,6 @@ export class OrphanCleaner {
   constructor(
     private readonly connection: ServerConnection,
     private readonly master: OrphanHost,
-    private readonly script: Script,
     private readonly onDeleted: (orphan: DueOrphan, count: number) => void,
   ) {}
 
@@ -180,7 +179,7 @@ export class OrphanCleaner {
     const keepMs = remainingKeepMs(orphan);
     try {
       const reply = await this.connection.run({
-        script: this.script,
+        script: DELETE_ORPHAN,
         numKeys: orphan.keys.length,
         args: [...orphan.keys, orphan.token, ...(keepMs > 0 ? [keepMs] : [])],
         proof: this.master.admissionProof,

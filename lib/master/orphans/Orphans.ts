@@ -4,7 +4,6 @@
  */
 import type { MasterError } from '../../protocol/errors';
 import { isReconnecting } from '../MasterState';
-import type { Script } from '../../protocol/Script';
 import type { ServerConnection } from '../ServerConnection';
 import { OrphanCleaner, type OrphanHost } from './OrphanCleaner';
 import type { DueOrphan, OrphanedLock, OrphanSource } from './OrphanedLocks';
@@ -18,9 +17,9 @@ export class Orphans {
     private readonly master: OrphanHost & ReleaseHost & { awaySinceMs: number; lastError: MasterError | null },
     private readonly index: number,
     private readonly connection: ServerConnection,
-    private readonly set: { masters(): readonly { orphans: Orphans }[]; scripts: { deleteOrphan: Script } },
+    private readonly set: { masters(): readonly { orphans: Orphans }[] },
   ) {
-    this.cleaner = new OrphanCleaner(connection, master, set.scripts.deleteOrphan, this.#onDeleted.bind(this));
+    this.cleaner = new OrphanCleaner(connection, master, this.#onDeleted.bind(this));
     this.recentReleases = new RecentReleases(master);
   }
 

@@ -1,7 +1,7 @@
 /** A real `Master` whose connection and owner are stubs, so that a test decides every reply and the order of all events. */
 import { type SinonFakeTimers, type SinonStub, stub, useFakeTimers } from 'sinon';
 import type { ConnectionOwner, ScriptRequest, ServerConnection } from '../../../lib/master/ServerConnection';
-import type { PermissionCheck } from '../../../lib/master/connection/permissions';
+import type { PermissionCheck } from '../../../lib/protocol/permissions';
 import { RoundTrips } from '../../../lib/master/connection/RoundTrips';
 import { ServerIdentityCheck } from '../../../lib/master/connection/ServerIdentityCheck';
 import { SharedBatch } from '../../../lib/master/connection/SharedBatch';
@@ -19,7 +19,6 @@ export const TIMEOUT_MS = 500;
 export const PLACEHOLDER_PROOF = 'placeholder';
 
 const VOTE = defineScript('return "vote"');
-const DELETE_ORPHAN = defineScript('return "delete"');
 
 const ENDPOINT = endpointAt(1);
 
@@ -79,7 +78,6 @@ class StubbedMaster {
   #owner(): MasterOwner<Master> {
     const warn = (message: string): void => void this.warnings.push(message);
     return {
-      scripts: { preloaded: [VOTE], deleteOrphan: DELETE_ORPHAN },
       connections: { hasSingleMaster: false, sharedBatch: new SharedBatch(), connectTimeoutMs: Infinity },
       masters: () => [this.master],
       slowMasters: () => ({ timeoutMsOf: () => TIMEOUT_MS, onReply: () => {}, onDisconnected: () => {} }),

@@ -3,7 +3,6 @@ import type { OrphanedLock } from '../../../lib/master/orphans/OrphanedLocks';
 import { Orphans } from '../../../lib/master/orphans/Orphans';
 import type { Voter } from '../../../lib/master/Master';
 import type { ServerConnection } from '../../../lib/master/ServerConnection';
-import { SCRIPTS } from '../../../lib/protocol/scripts';
 import { endpointAt } from '../../support/endpointAt';
 
 /** A voter that records its orphans instead of deleting them. A subclass answers the scripts. */
@@ -19,7 +18,7 @@ export abstract class FakeVoter implements Voter {
   ) {
     const health = { state: { kind: 'ready' }, lastError: null, awaySinceMs: Infinity, server: null } as const;
     const host = { ...health, endpoint: endpointAt(1), admissionProof: '', timeoutMs: 0, revokeAdmission: () => {} };
-    this.orphans = new Orphans(host, index, {} as ServerConnection, { masters: () => [], scripts: SCRIPTS });
+    this.orphans = new Orphans(host, index, {} as ServerConnection, { masters: () => [] });
     this.orphans.add = (orphan, ttlMs, hasRun) => this.onOrphan({ ...orphan, ttlMs, hasRun });
   }
 

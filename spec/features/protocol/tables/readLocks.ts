@@ -1,5 +1,5 @@
 import { stub } from 'sinon';
-import { MAX_OWNER_LENGTH } from '../../../../lib/config/LockOptions';
+import { MAX_OWNER_LENGTH } from '../../../../lib/protocol/token';
 import { fromErrorReply } from '../../../../lib/protocol/errors';
 import { type RunScript, withHashTag } from '../../../../lib/protocol/Script';
 import { ScriptAdapter } from '../../../../lib/master/ScriptAdapter';
