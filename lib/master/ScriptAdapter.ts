@@ -1,12 +1,16 @@
 /**
- * Adapts scripts to a server that confines each script to one hash slot or shard, as some hosted services do.
+ * Rewrites scripts and their keys for two kinds of master:
  *
- * The user puts a hash tag in `key_prefix`. Wait queues, permits and reader indexes contain the lock's key, so they are
- * then in its slot already. That leaves the guard record, the pub/sub channels and the clock. Each of those is replaced
- * only if it cannot work as it is, so that it stays shared with processes that use the standard name.
- * `connection/restrictions.ts` finds out which those are.
+ * - In a Redis Cluster, three voting slots act as masters. Every key of a voting slot, including its guard record,
+ *   begins with that slot's hash tag. Only the connection and the scripts see the tag.
+ * - Some hosted services confine each script to one hash slot or shard. The user then puts a hash tag in `key_prefix`.
+ *   Wait queues, permits and reader indexes contain the lock's key, so they are in its slot already.
+ *
+ * That leaves the guard record, the pub/sub channels and the clock. Each of those is replaced only if it cannot work as
+ * it is, so that it stays shared with processes that use the standard name. `connection/restrictions.ts` finds out
+ * which those are.
  */
-import { CHANNEL_PREFIX, CLOCK_KEY, GUARD_KEY, ROUTING_KEY } from '../protocol/constants';
+import { CHANNEL_PREFIX, CLOCK_KEY, GUARD_KEY, ROUTING_KEY, VOTING_HASH_TAGS } from '../protocol/constants';
 import { defineScript, type Script, type ScriptArgument } from '../protocol/Script';
 
 export interface Replacements {
@@ -27,14 +31,25 @@ export class ScriptAdapter {
   /** The adapted scripts, by the SHA-1 of the original. */
   readonly #scripts = new Map<string, Script>();
 
-  /** @param prefix begins the key of every lock on this master, and contains a hash tag */
+  /**
+   * @param prefix begins the key of every lock on this master, and contains a hash tag
+   * @param isVotingSlot whether the prefix is the hash tag of a voting slot, which the keys of a call still lack
+   */
   constructor(
     private readonly prefix: string,
-    private readonly replacements: Replacements,
+    private readonly replacements: Replacements = { guard: false, channel: false, clock: false },
+    private readonly isVotingSlot = false,
   ) {}
 
+  /** Returns this adapter if it makes those replacements already, so that a reconnection hashes no script again. */
+  with({ guard, channel, clock }: Replacements): ScriptAdapter {
+    const current = this.replacements;
+    if (guard === current.guard && channel === current.channel && clock === current.clock) return this;
+    return new ScriptAdapter(this.prefix, { guard, channel, clock }, this.isVotingSlot);
+  }
+
   get guardKey(): string {
-    return this.replacements.guard ? this.prefix + GUARD_KEY : GUARD_KEY;
+    return this.isVotingSlot || this.replacements.guard ? this.prefix + GUARD_KEY : GUARD_KEY;
   }
 
   script(original: Script): Script {
@@ -47,10 +62,13 @@ export class ScriptAdapter {
   }
 
   /**
-   * Adapts the keys of a call. A script without keys gets one, or it would be rejected or run on an arbitrary shard.
+   * Adapts the keys of a call. A script without keys gets one, or it would be rejected, or run on a node or shard that
+   * does not serve the slot. That key never exists, so a node that is migrating the slot, and may have only some of its
+   * locks, replies ASK.
    */
   call(numKeys: number, args: readonly ScriptArgument[]): readonly [numKeys: number, args: readonly ScriptArgument[]] {
     if (numKeys === 0) return [1, [this.prefix + ROUTING_KEY, ...args]];
+    if (this.isVotingSlot) return [numKeys, args.map((arg, index) => (index < numKeys ? `${this.prefix}${arg}` : arg))];
     if (!this.replacements.guard) return [numKeys, args];
     return [numKeys, args.map((arg, index) => (index < numKeys && arg === GUARD_KEY ? this.guardKey : arg))];
   }
@@ -61,12 +79,9 @@ export class ScriptAdapter {
 
   #rewrite(original: string): string {
     const { guard, channel, clock } = this.replacements;
-    let source = original;
-    if (guard) {
-      source = source
-        .replaceAll(`'${GUARD_KEY}'`, luaString(this.guardKey))
-        .replace("local guardedPrefix = ''", `local guardedPrefix = ${luaString(this.prefix)}`);
-    }
+    let source = original.replaceAll(`'${GUARD_KEY}'`, luaString(this.guardKey));
+    if (this.isVotingSlot) source = source.replace("local hashTag = ''", `local hashTag = ${luaString(this.prefix)}`);
+    if (guard) source = source.replace("local guardedPrefix = ''", `local guardedPrefix = ${luaString(this.prefix)}`);
     if (channel) source = source.replaceAll(`'${CHANNEL_PREFIX}'`, luaString(this.channel(CHANNEL_PREFIX)));
     if (clock) {
       // The first line has to stay first, because it holds Dragonfly's flags.
@@ -76,6 +91,23 @@ export class ScriptAdapter {
     }
     return source;
   }
+}
+
+/** The adapters by hash tag. All locks of a process share them, so that each script is hashed only once. */
+export const VOTING_SLOT_ADAPTERS: ReadonlyMap<string, ScriptAdapter> = new Map(
+  VOTING_HASH_TAGS.map((hashTag) => [hashTag, new ScriptAdapter(hashTag, undefined, true)]),
+);
+
+/**
+ * Removes the hash tag from the key in a pub/sub message, which has the form `<waiter>:<key>`. Returns null if the
+ * message is about another voting slot: a cluster delivers every message to the subscribers of every node.
+ */
+export function untagMessage(hashTag: string, message: string): string | null {
+  if (hashTag === '') return message;
+  const keyOffset = message.indexOf(':') + 1;
+  return message.startsWith(hashTag, keyOffset)
+    ? message.slice(0, keyOffset) + message.slice(keyOffset + hashTag.length)
+    : null;
 }
 
 /**

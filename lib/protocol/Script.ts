@@ -1,11 +1,5 @@
-/**
- * A Lua script as a connection runs it, and the adjustments that a script needs in a Redis Cluster.
- *
- * In a cluster, three voting slots act as masters. Every key of one voting slot begins with that slot's hash tag. Only
- * the connection and the scripts see the tag: the functions here add it on the way out and remove it on the way back.
- */
+/** A Lua script as a connection runs it. */
 import { createHash } from 'node:crypto';
-import { GUARD_KEY, ROUTING_KEY } from './constants';
 
 export interface Script {
   readonly source: string;
@@ -24,51 +18,6 @@ export type ScriptArgument = string | number;
 
 export function defineScript(source: string, { returnsTokens = false, isTimeCritical = false } = {}): Script {
   return { source, sha: createHash('sha1').update(source).digest('hex'), returnsTokens, isTimeCritical };
-}
-
-/** The results of {@link withHashTag}, by hash tag and SHA-1 of the original. */
-const taggedScripts = new Map<string, Script>();
-
-/**
- * Returns the variant of a script for one voting slot. It uses the guard record of that slot, and has the tag in the
- * variable of `lua/lib/hashTag.lua`.
- */
-export function withHashTag(script: Script, hashTag: string): Script {
-  if (hashTag === '') return script;
-  const cached = taggedScripts.get(hashTag + script.sha);
-  if (cached !== undefined) return cached;
-
-  const source = script.source
-    .replaceAll(`'${GUARD_KEY}'`, `'${hashTag}${GUARD_KEY}'`)
-    .replace("local hashTag = ''", `local hashTag = '${hashTag}'`);
-  const tagged = defineScript(source, script);
-  taggedScripts.set(hashTag + script.sha, tagged);
-  return tagged;
-}
-
-/**
- * Adds the hash tag to the keys among the arguments of a script.
- *
- * A script without keys gets {@link ROUTING_KEY}. Otherwise any node would run it, including one that no longer serves
- * the slot. That key never exists, so a node that is migrating the slot, and may have only some of its locks, replies
- * ASK.
- */
-export function tagKeys(hashTag: string, numKeys: number, args: readonly ScriptArgument[]): readonly ScriptArgument[] {
-  if (hashTag === '') return args;
-  if (numKeys === 0) return [hashTag + ROUTING_KEY, ...args];
-  return args.map((arg, index) => (index < numKeys ? `${hashTag}${arg}` : arg));
-}
-
-/**
- * Removes the hash tag from the key in a pub/sub message, which has the form `<waiter>:<key>`. Returns null if the
- * message is about another voting slot: a cluster delivers every message to the subscribers of every node.
- */
-export function untagMessage(hashTag: string, message: string): string | null {
-  if (hashTag === '') return message;
-  const keyOffset = message.indexOf(':') + 1;
-  return message.startsWith(hashTag, keyOffset)
-    ? message.slice(0, keyOffset) + message.slice(keyOffset + hashTag.length)
-    : null;
 }
 
 /** Returns a Redis glob pattern that matches only this text. */

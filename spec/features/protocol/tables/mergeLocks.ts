@@ -1,4 +1,4 @@
-import { withHashTag } from '../../../../lib/protocol/Script';
+import { ScriptAdapter } from '../../../../lib/master/ScriptAdapter';
 import { CLAIM_OWNER_LENGTH, type CopyClaim, encodeClaim } from '../../../../lib/protocol/guardRecord';
 import { giveUpClaim, mergeLocks } from '../../../../lib/protocol/mergeLocks';
 import type { StoredLock } from '../../../../lib/protocol/readLocks';
@@ -111,7 +111,7 @@ const CLAIMING: readonly Row[] = [
   {
     rule: 'uses the keys of its voting slot in a cluster',
     before: { [`{tag}${GUARD_KEY}`]: hash(RECOVERING) },
-    adapt: (script) => withHashTag(script, '{tag}'),
+    adapt: (script) => new ScriptAdapter('{tag}', undefined, true).script(script),
     call: { ...merge([copy(OURS)]), keys: [`{tag}${GUARD_KEY}`] },
     reply: ['merged'],
     after: { [`{tag}${GUARD_KEY}`]: hash(COPYING), '{tag}key': text(OURS) },

@@ -1,7 +1,7 @@
 import { stub } from 'sinon';
 import { MAX_OWNER_LENGTH } from '../../../../lib/protocol/token';
 import { fromErrorReply } from '../../../../lib/protocol/errors';
-import { type RunScript, withHashTag } from '../../../../lib/protocol/Script';
+import type { RunScript } from '../../../../lib/protocol/Script';
 import { ScriptAdapter } from '../../../../lib/master/ScriptAdapter';
 import { type LockSource, readLocks } from '../../../../lib/protocol/readLocks';
 import { readLocksCall } from '../calls';
@@ -131,7 +131,7 @@ export const READ_LOCKS_ROWS: readonly Row[] = [
   {
     rule: 'lists only the keys of its voting slot in a cluster, without the hash tag',
     before: { '{tag}a': text(OURS), b: text(THEIRS) },
-    adapt: (script) => withHashTag(script, '{tag}'),
+    adapt: (script) => new ScriptAdapter('{tag}', undefined, true).script(script),
     call,
     reply: page('a', OURS, TTL),
   },

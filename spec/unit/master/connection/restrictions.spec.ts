@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { stub } from 'sinon';
 import type { ServerConnection } from '../../../../lib/master/ServerConnection';
-import { checkUnadapted, findRestrictions } from '../../../../lib/master/connection/restrictions';
+import { adapterFor, checkUnadapted, findRestrictions } from '../../../../lib/master/connection/restrictions';
 import { ScriptCache } from '../../../../lib/master/connection/ScriptCache';
 import { ScriptAdapter } from '../../../../lib/master/ScriptAdapter';
 import { parseServerInfo } from '../../../../lib/protocol/ServerInfo';
@@ -33,6 +33,21 @@ describe('A server that restricts scripts', () => {
     await new ScriptCache(connectionWith({ username: 'app', adapter }), []).findMissing();
 
     expect(probe.lastCall.args.slice(2).join(' ')).to.match(/^1 \{app\}/);
+  });
+
+  it('keeps its adapted scripts across a reconnection, unless a restriction has changed', () => {
+    const adapter = adapterFor(connectionWith({ adapter: null }), UNRESTRICTED, '{app}');
+    const isKept = (change: object): boolean =>
+      adapterFor(connectionWith({ adapter }), { ...UNRESTRICTED, ...change }, '{app}') === adapter;
+
+    expect([{}, { guard: true }, { channel: true }, { clock: true }].map(isKept)).to.eql([true, false, false, false]);
+  });
+
+  it('has no other guard record to move to if it is a voting slot', () => {
+    const adapter = new ScriptAdapter('{tag}', undefined, true);
+    const connection = connectionWith({ hashTag: '{tag}', adapter });
+
+    expect(adapterFor(connection, { ...UNRESTRICTED, guard: true }, '{app}')).to.equal(adapter);
   });
 
   it('is said to break most locks on its shards only if votes carry an admission proof', () => {
