@@ -2,7 +2,7 @@
  * Finds the refusals that show no other holder, and reports them as attempts without a quorum. A job that took one for
  * a busy lock would be skipped in silence, and a campaign or a flight would wait in silence.
  */
-import type { AcquireRequest, Judge, WaitPolicy } from './AcquireRequest';
+import type { AcquireRequest } from './AcquireRequest';
 import type { AcquireSession } from './AcquireSession';
 import { quoteKeys } from '../contract/errors';
 import { printable } from '../contract/printable';
@@ -25,31 +25,27 @@ export interface Refusal {
   readonly remainingMs: number;
 }
 
-export type PatientHooks = Pick<WaitPolicy, 'recoveryWaitMs' | 'isRepeatedAfter' | 'onAttempt'> & {
-  onRefused?: (seen: Refusal) => void;
-};
-
-export class RefusalJudge implements Judge {
+export class RefusalJudge {
   #orphans: readonly (readonly OrphanedLock[])[] = [];
 
   constructor(
     private readonly session: AcquireSession,
     private readonly request: AcquireRequest,
     private readonly budget: { readonly canRetry: boolean },
-    private readonly onRefused?: (refusal: Refusal) => void,
   ) {}
 
   /** An orphan may be deleted between a master's refusal and the end of the round, so the list is taken first. */
   beforeRound(keys: readonly string[]): void {
     const { masters } = this.session.masterSet;
-    if (this.onRefused) this.#orphans = masters.map(({ orphans }) => orphans.cleaner.locks.dueOn(keys));
+    if (this.request.waitPolicy.onRefused)
+      this.#orphans = masters.map(({ orphans }) => orphans.cleaner.locks.dueOn(keys));
   }
 
   async review(refusal: FailedAttempt, hasWaited: boolean): Promise<FailedAttempt> {
     if (refusal.kind !== 'taken') return refusal;
     const { quorum } = this.session.masterSet;
-    const { keys } = this.request;
-    if (this.onRefused === undefined) return discountData(refusal, keys, quorum);
+    const { keys, waitPolicy } = this.request;
+    if (waitPolicy.onRefused === undefined) return discountData(refusal, keys, quorum);
 
     // With an even number of masters, a round ends as soon as half of them have refused, which shows no holder yet.
     const { votes } = refusal;
@@ -59,7 +55,8 @@ export class RefusalJudge implements Judge {
     const holderIds = masterVotes.flatMap(({ vote }) => (vote?.kind === 'taken' ? [vote.holderId ?? ''] : []));
     const isSplit = !holderIds.includes('') && !hasQuorumHolder(masterVotes, quorum);
     const ttlsMs = masterVotes.flatMap(({ vote }) => (vote?.kind === 'taken' ? [vote.remainingMs ?? 0] : []));
-    if (failure.kind === 'taken') this.onRefused({ holderIds, isSplit, hasWaited, remainingMs: Math.min(...ttlsMs) });
+    if (failure.kind === 'taken')
+      waitPolicy.onRefused({ holderIds, isSplit, hasWaited, remainingMs: Math.min(...ttlsMs) });
     return failure;
   }
 

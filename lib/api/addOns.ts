@@ -22,7 +22,6 @@ import { overrideOptions } from './arguments/optionsArgument';
 import { LIFECYCLE } from './internalMembers';
 import type { Lock } from './Lock';
 import type { Locker } from './Locker';
-import type { PatientHooks } from '../acquire/RefusalJudge';
 import type { Session as OpenLock } from './session/Session';
 
 export { MAX_RECOVERY_WAIT_MS, type RetryOptions } from '../acquire/CallBudget';
@@ -51,6 +50,8 @@ export interface Health {
   /** In the first 2 s after `open`, waits for the masters that are still connecting or recovering. Never rejects. */
   waitForStartingMasters(limitMs: number): Promise<void>;
 }
+
+type PatientHooks = Pick<WaitPolicy, 'recoveryWaitMs' | 'isRepeatedAfter' | 'onAttempt' | 'onRefused'>;
 
 export const healthOf = (open: OpenLock): Health => open.masterSet;
 
