@@ -48,6 +48,8 @@ const GROUP_SIZE = 16;
  * Renaming thousands of candidates for each of thousands of calls would block the event loop for seconds. V8 also finds
  * a name that a function inherits, so the candidates are arranged in a tree of prototypes, in which one renaming marks
  * a whole group. A search takes one trace for each level, and descends only into the groups that the trace shows.
+ * For example, 48 candidates form the groups A, B and C. The search names the three prototypes, and its trace shows a
+ * function that has inherited the name of B. It then names the 16 members of B, and a second trace shows which it is.
  *
  * The trace ends at a plain callback, such as that of a timer or a task queue, at a promise with several consumers, and
  * at code that was compiled to generators. The search can therefore miss a candidate that is waiting, but it never

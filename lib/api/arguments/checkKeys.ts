@@ -1,11 +1,10 @@
 /** Validates keys: their type, their size, and that they do not collide with the library's own names in Redis. */
 import { type ApplicationException, BadRequestException } from 'pip-services4-commons-node';
 import type { LockOptions } from '../../config/LockOptions';
-import { toDisplayText, badArgumentError, checkTtl } from '../../contract/argumentChecks';
+import { toDisplayText, badArgumentError } from '../../contract/argumentChecks';
 import { type ContextLike, traceIdOf } from '../../contract/Context';
 import { ErrorCode } from '../../contract/ErrorCode';
 import { quoteKey } from '../../contract/printable';
-import type { LeaseHandover } from '../../lease/leaseData';
 import { GUARD_KEY, QUEUE_PREFIX, PROBE_KEY_PREFIX, PERMIT_INFIX, RUN_MARKER_SUFFIX } from '../../protocol/constants';
 
 const MAX_KEY_BYTES = 64 * 1024;
@@ -91,22 +90,4 @@ export function checkReservedSuffixes(context: ContextLike, keys: readonly strin
       'Encode user input in keys, as with encodeURIComponent()';
     throw new BadRequestException(traceIdOf(context), ErrorCode.BAD_KEY, message).withDetails('key', name);
   }
-}
-
-/**
- * Checks the argument of `adoptLease`, which may have come from another process as JSON.
- *
- * @returns the hand-over with a frozen copy of its keys
- * @throws BAD_KEY, BAD_TTL
- */
-export function checkHandover(context: ContextLike, handedOver: LeaseHandover): LeaseHandover {
-  const given = handedOver as Partial<LeaseHandover> | null | undefined;
-  const { token, formerTokens, longestTtl } = given ?? {};
-  if (typeof token !== 'string' || token === '' || !Array.isArray(formerTokens) || !Number.isInteger(longestTtl)) {
-    const expected = 'the result of handOver(), after JSON.parse() if it was stored as text';
-    throw badArgumentError(context, ErrorCode.BAD_KEY, 'lock to adopt', typeof handedOver, expected);
-  }
-  const keys = checkKeys(context, handedOver.keys);
-  checkTtl(context, handedOver.ttl);
-  return { ...handedOver, keys };
 }

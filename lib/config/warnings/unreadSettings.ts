@@ -18,15 +18,8 @@ import { KNOWN_OPTIONS, SAFETY_DEFAULTS } from '../LockOptions';
 import { addressOf } from '../MasterEndpoint';
 import { DEFAULT_PORT } from '../uri/redisUri';
 import { Section, wordsOf } from '../Section';
-import {
-  closestKey,
-  describeUnknownKey,
-  isKnown,
-  missingSpaceRemedy,
-  ownNameOf,
-  rejectMalformedSettings,
-  safeAdvice,
-} from './spelling';
+import { closestKey, describeUnknownKey, isKnown, ownNameOf } from './spelling';
+import { missingSpaceRemedy, rejectMalformedSettings, safeAdvice } from '../malformedSettings';
 import { CLIENT_SECTIONS, rejectUnusedTlsSettings, requestsTls } from '../tls/tls';
 
 /** The top-level keys that are not settings of a top-level connection. A container adds `descriptor` and `type`. */

@@ -1,0 +1,23 @@
+import { badArgumentError, checkTtl } from '../../contract/argumentChecks';
+import type { ContextLike } from '../../contract/Context';
+import { ErrorCode } from '../../contract/ErrorCode';
+import type { LeaseHandover } from '../../lease/leaseData';
+import { checkKeys } from './checkKeys';
+
+/**
+ * Checks the argument of `adoptLease`, which may have come from another process as JSON.
+ *
+ * @returns the hand-over with a frozen copy of its keys
+ * @throws BAD_KEY, BAD_TTL
+ */
+export function checkHandover(context: ContextLike, handedOver: LeaseHandover): LeaseHandover {
+  const given = handedOver as Partial<LeaseHandover> | null | undefined;
+  const { token, formerTokens, longestTtl } = given ?? {};
+  if (typeof token !== 'string' || token === '' || !Array.isArray(formerTokens) || !Number.isInteger(longestTtl)) {
+    const expected = 'the result of handOver(), after JSON.parse() if it was stored as text';
+    throw badArgumentError(context, ErrorCode.BAD_KEY, 'lock to adopt', typeof handedOver, expected);
+  }
+  const keys = checkKeys(context, handedOver.keys);
+  checkTtl(context, handedOver.ttl);
+  return { ...handedOver, keys };
+}
