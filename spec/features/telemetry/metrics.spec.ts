@@ -4,8 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Histogram } from '@opentelemetry/sdk-metrics';
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
+import type { LockEvent } from '../../../lib/observe/LockEvent';
+import { ALERT_EVENTS, metricName } from '../../../lib/observe/metrics';
 import { instrumentation } from '../../../lib/observe/telemetry';
 import { instrumentLocks } from '../../../lib/opentelemetry';
+import { Meters } from '../../../lib/otel/Meters';
 import { addressesOf, collectWarnings, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../../support/locks';
 import { bundle } from '../../support/typescript';
 import { until } from '../../support/until';
@@ -36,6 +39,32 @@ describe('The OpenTelemetry metrics', () => {
     expect(await seriesOf('redlock.lost')).to.eql([1]);
     expect(await seriesOf('redlock.acquired')).to.eql([1]);
     expect(await seriesOf('redlock.failed')).to.eql([0]);
+  });
+
+  // An attribute would start a new series at 1, in which an alert sees no increase.
+  it('count the first event for each alert in the series that started at 0', async () => {
+    const ofLock = { context: null, key: 'key' };
+    const ofMaster = { label: 'master', message: 'message', fault: 'unreachable' };
+    const events: readonly LockEvent[] = [
+      { kind: 'lost', ...ofLock, why: 'expired' },
+      { kind: 'gone', ...ofLock, how: 'taken' },
+      { kind: 'forced', ...ofLock, owner: 'owner' },
+      { kind: 'failed', context: null, operation: 'acquire', error: new Error('failed'), tookMs: 1 },
+      { kind: 'timed-out', ...ofLock, waitedMs: 1 },
+      { kind: 'not-extended', ...ofLock, why: 'no quorum', isNews: true },
+      { kind: 'master-unavailable', ...ofMaster },
+      { kind: 'master-refusing', ...ofMaster },
+      { kind: 'master-recovering', ...ofMaster },
+      { kind: 'master-quarantined', ...ofMaster },
+    ];
+    expect(events.map(({ kind }) => kind)).to.have.members([...ALERT_EVENTS]);
+    const meters = new Meters();
+
+    for (const event of events) {
+      expect(await seriesOf(metricName(event.kind)), event.kind).to.eql([0]);
+      meters.record(event);
+      expect(await seriesOf(metricName(event.kind)), event.kind).to.eql([1]);
+    }
   });
 
   it('record durations in seconds', async () => {

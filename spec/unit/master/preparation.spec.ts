@@ -1,7 +1,9 @@
 /** The steps that take a master from a new connection to its vote, and what may interrupt them. */
 import { expect } from 'chai';
+import { spy } from 'sinon';
 import { gate } from '../../support/gate';
 import { nextTick } from '../../support/fakeTimers';
+import { LONG } from '../../support/until';
 import { masterError, PLACEHOLDER_PROOF, TIMEOUT_MS, useStubbedMaster } from './StubbedMaster';
 
 describe('A master', () => {
@@ -105,6 +107,39 @@ describe('A master', () => {
       expect([master.state.kind, master.guardKey]).to.eql(['ready', guardKey]);
     });
   }
+
+  describe('whose preparation fails', () => {
+    /** Connects, and returns the kinds of the errors with which the connection was dropped. */
+    async function dropsOfPreparation(): Promise<readonly string[]> {
+      const drop = spy(stubbed().master.connection, 'drop');
+      await stubbed().connect();
+      return drop.args.map(([error]) => error.kind);
+    }
+
+    it('keeps its connection if it has no memory for its admission, and is admitted on it later', async () => {
+      stubbed().admit.onFirstCall().rejects(masterError('out-of-memory'));
+      expect(await dropsOfPreparation()).to.eql([]);
+
+      await stubbed().clock.tickAsync(LONG);
+      expect(stubbed().master.state.kind).to.equal('ready');
+    });
+
+    // Only a new connection can reach the server that has taken over the address of a demoted master.
+    for (const kind of ['read-only', 'unexpected'] as const) {
+      it(`drops its connection if its admission ends with the error ${kind}`, async () => {
+        stubbed().admit.rejects(masterError(kind));
+
+        expect(await dropsOfPreparation()).to.eql([kind]);
+      });
+    }
+
+    it('drops its connection if it has no memory for its handshake', async () => {
+      stubbed().command.withArgs('INFO').resolves('role:master\r\n');
+      stubbed().command.withArgs('EVAL').rejects(masterError('out-of-memory'));
+
+      expect(await dropsOfPreparation()).to.eql(['out-of-memory']);
+    });
+  });
 
   describe('whose admission is repeated while it votes', () => {
     beforeEach(() => stubbed().connect());

@@ -4,6 +4,7 @@ import { MemoryServer } from '../../../lib/memory/MemoryServer';
 import { encodeAcquire } from '../../../lib/protocol/acquire';
 import { ACQUIRE_MUTEX } from '../../../lib/protocol/lockKinds';
 import { tokenFactory } from '../../../lib/protocol/token';
+import { channelName } from '../../../lib/protocol/waitQueue';
 
 const newToken = tokenFactory('spec');
 
@@ -21,7 +22,7 @@ describe('A wait queue on memory://', () => {
   }
 
   beforeEach(() => {
-    clock = useFakeTimers({ toFake: ['performance'] });
+    clock = useFakeTimers({ toFake: ['performance', 'Date'] });
     server = new MemoryServer();
     attempt('holder', 0);
     attempt('first', 0);
@@ -48,4 +49,28 @@ describe('A wait queue on memory://', () => {
       expect(order()).to.deep.equal(['second', 'first']);
     });
   }
+
+  describe('whose key has expired', () => {
+    /** Lets the key expire after `first` has been silent for this long, although it is still subscribed. */
+    function expireAfterSilence(silentMs: number): void {
+      for (const waiterId of ['first', 'second']) server.queues.subscribers.set(channelName(waiterId), () => {});
+      clock.tick(60_000 - silentMs);
+      attempt('first', 0);
+      clock.tick(silentMs);
+    }
+
+    it('makes a caller yield to an earlier waiter that is alive', () => {
+      expireAfterSilence(4999);
+      attempt('second', 1);
+
+      expect(order()).to.deep.equal(['second']);
+    });
+
+    it('gives the key to a caller if the keep-alive of the earlier waiter has expired', () => {
+      expireAfterSilence(5000);
+      attempt('second', 1);
+
+      expect(order()).to.deep.equal(['first']);
+    });
+  });
 });
