@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { restore, stub } from 'sinon';
 import type { RedisLock } from '../../../lib';
 import { addressesOf, LONG, setForeignLock, useLocks, useMasters, useProxies } from '../../support/locks';
 import { blockEventLoop } from '../../support/block';
@@ -10,7 +11,28 @@ async function flushMicrotasks(): Promise<void> {
   for (let iteration = 0; iteration < 200; iteration += 1) await Promise.resolve();
 }
 
+/** At this rate, a timeout of 1 s lasts as long as the `connect_timeout` that other specs get. */
+const CLOCK_SLOWDOWN = 60;
+
+/**
+ * Slows down the monotonic clock. On a busy machine, the handshakes alone can take longer than a timeout that a short
+ * stall must exceed.
+ *
+ * @returns a function that blocks the event loop, during which the clock runs at its real speed
+ */
+function slowDownClock(): (stallMs: number) => void {
+  const realNow = performance.now.bind(performance);
+  const startedMs = realNow();
+  let stalledMs = 0;
+  stub(performance, 'now').value(() => startedMs + stalledMs + (realNow() - startedMs - stalledMs) / CLOCK_SLOWDOWN);
+  return (stallMs) => {
+    blockEventLoop(stallMs);
+    stalledMs += stallMs;
+  };
+}
+
 describe('A process whose event loop is blocked', () => {
+  afterEach(() => restore());
   const locks = useLocks();
   const masters = useMasters(3, startServers);
   const proxies = useProxies(masters);
@@ -19,11 +41,14 @@ describe('A process whose event loop is blocked', () => {
   it('does not count that time against the timeout of open', async () => {
     const options = { connect_timeout: 1000, node_timeout: 2000, restart_guard: 1000 };
     const lock = locks.create({ connections: addressesOf(proxies), options });
-    // The remaining steps take several round trips.
-    for (const proxy of proxies) proxy.delay(10);
+    const stall = slowDownClock();
+    // No handshake may finish before the stall, however late the poll below notices the connections.
+    for (const proxy of proxies) proxy.hold();
     const opening = lock.open(null);
     await until(() => proxies.every(({ connections }) => connections === 1), 'the instance is connecting');
-    blockEventLoop(1500);
+    stall(1500);
+    // The remaining steps take several round trips. The proxies also measure their delay with the slow clock.
+    for (const proxy of proxies) proxy.delay(10 / CLOCK_SLOWDOWN);
     await opening;
 
     expect(lock.getStatus().masters.map(({ state }) => state)).to.deep.equal(['ready', 'ready', 'ready']);
