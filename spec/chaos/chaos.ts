@@ -14,7 +14,7 @@ import { HELP, parseCommand, type ChaosOptions, type CrowdOptions, type Overload
 import { openRedlock, openThisLibrary, type OpenInstance } from './overload/instances';
 import { describeOverload } from './overload/report';
 import { runOverload } from './overload/run';
-import { hasPassed, type OverloadVerdict } from './overload/verdict';
+import { hasPassed, MAX_EXTENSION_MS, type OverloadVerdict } from './overload/verdict';
 import { describe } from './report';
 import { run } from './run';
 
@@ -110,7 +110,9 @@ async function compareUnderOverload(options: OverloadOptions): Promise<number> {
   console.log(`Seed ${seed}. The masters (${masters}) are ${loadPercent}% busy, and hang for ${hangMs / 1000} s.`);
   const measure = (name: string, open: OpenInstance): Promise<OverloadVerdict> => {
     log(`running ${name}`);
-    return withTimeLimit(hangMs + seconds * 1000, { sizes: [masters] }, () => runOverload(open, options));
+    return withTimeLimit(hangMs + seconds * 1000 + MAX_EXTENSION_MS, { sizes: [masters] }, () =>
+      runOverload(open, options),
+    );
   };
   const ours = await measure('this library', openThisLibrary);
   const redlock = await measure('redlock', openRedlock);

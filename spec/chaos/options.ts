@@ -52,7 +52,7 @@ data and come back. At the end, the workers' logs are checked for violations.
 
 With --overload, 8 instances each renew a lock and receive calls at a fixed rate, while all masters hang once. A proxy
 limits each master to 240 commands a second. This library runs first, and then redlock. It is a violation if this
-library does not recover, or loses a lock.
+library does not recover, or loses a lock. If this process stalls near the end, the run takes up to a minute longer.
 
   --overload <n>  the load, as a percentage of the masters' capacity, 1 to 100
   --hang <n>      length of the hang in seconds, 0 to 60 (default: 2); the locks have a TTL of 30 s

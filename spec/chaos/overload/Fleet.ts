@@ -3,9 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { gate } from '../../support/gate';
 import type { Random } from '../../support/Random';
 import type { Instance } from './instances';
-import type { Call, History } from './verdict';
+import { STALL_MS, type Call, type History } from './verdict';
 
 export class Fleet {
+  /** When this process last came out of a stall, on the monotonic clock. */
+  lastStallEndMs = -Infinity;
   readonly #calls: Call[] = [];
   readonly #heldSignals: AbortSignal[] = [];
   readonly #closing = gate();
@@ -33,13 +35,16 @@ export class Fleet {
   /**
    * Starts calls at a fixed rate, whether or not the earlier ones have finished. Callers that waited for their previous
    * call would slow down with the masters, and could not keep them overloaded.
+   *
+   * @param endMs returns when to stop, on the monotonic clock
    */
-  async sendCalls(perSecond: number, forMs: number): Promise<void> {
-    const endMs = performance.now() + forMs;
-    for (let dueMs = performance.now(); dueMs < endMs; dueMs += 1000 / perSecond) {
+  async sendCalls(perSecond: number, endMs: () => number): Promise<void> {
+    for (let dueMs = performance.now(); dueMs < endMs(); dueMs += 1000 / perSecond) {
       const delayMs = dueMs - performance.now();
       if (delayMs > 0) await sleep(delayMs);
-      this.#longestStallMs = Math.max(this.#longestStallMs, performance.now() - dueMs);
+      const nowMs = performance.now();
+      this.#longestStallMs = Math.max(this.#longestStallMs, nowMs - dueMs);
+      if (nowMs - dueMs >= STALL_MS) this.lastStallEndMs = nowMs;
       this.#call(dueMs);
     }
   }

@@ -7,7 +7,7 @@ import { CapacityProxy } from './CapacityProxy';
 import { CommandQueue } from './CommandQueue';
 import { Fleet } from './Fleet';
 import type { Instance, OpenInstance } from './instances';
-import { judge, SLOW_CALL_MS, type OverloadVerdict } from './verdict';
+import { endOfRunMs, judge, SLOW_CALL_MS, type OverloadVerdict } from './verdict';
 
 /** The fleet is small and the masters are slow, so that they are the bottleneck, and not the CPU of this process. */
 const INSTANCES = 8;
@@ -40,13 +40,16 @@ async function hangUnderLoad(
 ): Promise<OverloadVerdict> {
   const callsPerSecond = (COMMANDS_PER_SECOND / COMMANDS_PER_CALL) * (loadPercent / 100);
   for (const { queue } of proxies) queue.limitTo(COMMANDS_PER_SECOND);
-  await fleet.sendCalls(callsPerSecond, WARM_UP_MS);
+  const warmUpEndMs = performance.now() + WARM_UP_MS;
+  await fleet.sendCalls(callsPerSecond, () => warmUpEndMs);
 
   const hangEndMs = performance.now() + hangMs;
   for (const { queue } of proxies) queue.hang(hangMs);
-  await fleet.sendCalls(callsPerSecond, hangMs + seconds * 1000 + SLOW_CALL_MS);
+  const plannedEndMs = hangEndMs + seconds * 1000 + SLOW_CALL_MS;
+  const endMs = (): number => endOfRunMs(plannedEndMs, fleet.lastStallEndMs);
+  await fleet.sendCalls(callsPerSecond, endMs);
 
   // Lift the limit, or closing a fleet that has not recovered would wait for its backlog.
   for (const { queue } of proxies) queue.limitTo(Infinity);
-  return judge(fleet.history(), hangEndMs, seconds);
+  return judge(fleet.history(), hangEndMs, seconds + Math.floor((endMs() - plannedEndMs) / 1000));
 }

@@ -7,6 +7,13 @@ export const NORMAL_PERCENT = 98;
 /** A run must end with this many normal seconds, or a lull in a lasting overload would pass for a recovery. */
 const STABLE_SECONDS = 5;
 
+/** A delay of this process from which calls may fail, or pile up as they do in a hang. */
+export const STALL_MS = 250;
+/** After such a stall, the fleet gets this long to recover again and to show its normal seconds. */
+const AFTER_STALL_MS = 20_000;
+/** A run must also end on a machine that keeps stalling. */
+export const MAX_EXTENSION_MS = 60_000;
+
 export type Call =
   | { readonly kind: 'pending' | 'failed'; readonly arrivedMs: number }
   | { readonly kind: 'succeeded'; readonly arrivedMs: number; readonly tookMs: number };
@@ -43,6 +50,11 @@ export function judge(history: History, hangEndMs: number, seconds: number): Ove
     failedCalls,
     slowCalls: calls.length - failedCalls - calls.filter(isPrompt).length,
   };
+}
+
+/** When a run may end. A stall shortly before the planned end would otherwise look like a failure to recover. */
+export function endOfRunMs(plannedEndMs: number, lastStallEndMs: number): number {
+  return Math.min(Math.max(plannedEndMs, lastStallEndMs + AFTER_STALL_MS), plannedEndMs + MAX_EXTENSION_MS);
 }
 
 export function hasPassed({ recoverySeconds, lostLocks }: OverloadVerdict): boolean {

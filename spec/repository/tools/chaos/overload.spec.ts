@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { CommandQueue } from '../../../chaos/overload/CommandQueue';
 import { describeOverload } from '../../../chaos/overload/report';
-import { hasPassed, judge, type Call, type OverloadVerdict } from '../../../chaos/overload/verdict';
+import { endOfRunMs, hasPassed, judge, type Call, type OverloadVerdict } from '../../../chaos/overload/verdict';
 
 const HANG_END_MS = 7_500;
 const SECONDS = 10;
@@ -68,6 +68,17 @@ describe('The verdict of an overload run', () => {
       .and.include('No violation');
     expect(describeOverload(collapsed, recovered)).to.not.include('No violation');
   });
+});
+
+describe('An overload run that is planned to end after 30 s', () => {
+  for (const [title, lastStallEndMs, endMs] of [
+    ['ends then without a stall', -Infinity, 30_000],
+    ['ends then after an early stall', 9_000, 30_000],
+    ['goes on for 20 s after a late stall', 28_000, 48_000],
+    ['takes at most a minute longer if the stalls continue', 89_000, 90_000],
+  ] as const) {
+    it(title, () => expect(endOfRunMs(30_000, lastStallEndMs)).to.equal(endMs));
+  }
 });
 
 describe('A master with a capacity of 100 commands a second', () => {
