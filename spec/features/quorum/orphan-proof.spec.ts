@@ -35,7 +35,9 @@ describe('The deletion of an orphaned lock', () => {
       admissionProof: 'old',
       revokeAdmission: () => {},
     } as const;
-    const cleaner = new OrphanCleaner(connection, host, DELETE_WITH_NEW_PROOF, () => {});
+    const run = connection.run.bind(connection);
+    connection.run = (request, fallback) => run({ ...request, script: DELETE_WITH_NEW_PROOF }, fallback);
+    const cleaner = new OrphanCleaner(connection, host, () => {});
     const source = releasedLock();
     cleaner.locks.add({ keys: ['key'], token: 'token', isReleased: () => true, source }, LONG, true);
     await cleaner.deleteBeforeReady();
