@@ -13,18 +13,6 @@ import type { FailedAttempt } from '../quorum/QuorumLock';
 import { hasQuorumHolder } from '../quorum/splitVotes';
 import type { MasterVote } from '../quorum/Votes';
 
-/** What an attempt that found the lock busy has seen. */
-export interface Refusal {
-  /** An empty id stands for readers, or for a reservation for a waiter. */
-  readonly holderIds: readonly string[];
-  /** Whether no holder had a quorum, so that the contenders may all have rolled back since. */
-  readonly isSplit: boolean;
-  /** Whether the call had made attempts before this one. */
-  readonly hasWaited: boolean;
-  /** The shortest TTL on the masters that refused, so that one stale copy cannot inflate it. Zero if it is unknown. */
-  readonly remainingMs: number;
-}
-
 export class RefusalJudge {
   #orphans: readonly (readonly OrphanedLock[])[] = [];
 

@@ -24,6 +24,7 @@ import type { Lock } from './Lock';
 import type { Locker } from './Locker';
 import type { Session as OpenLock } from './session/Session';
 
+export type { Refusal } from '../acquire/AcquireRequest';
 export { MAX_RECOVERY_WAIT_MS, type RetryOptions } from '../acquire/CallBudget';
 export { EXCLUSIVE, MAX_PERMITS } from '../protocol/lockKinds';
 export { describeVote } from '../quorum/noQuorum';
@@ -32,7 +33,6 @@ export type { AttemptResult } from '../quorum/QuorumLock';
 export type { Vote } from '../quorum/Votes';
 export { type CriticalSection, findAwaitingSections, writersOf } from '../reentrancy/criticalSections';
 export { sharesLockNamespace } from '../reentrancy/holderChain';
-export type { Refusal } from '../acquire/RefusalJudge';
 export type { OpenLock };
 
 export interface Health {
