@@ -61,7 +61,8 @@ function checkApplication(project, name, ...nodeOptions) {
 
 /** A git repository has no dist/, so npm must build the package. npm installs the last commit, not the working tree. */
 function checkGit(project, name) {
-  install(project, `git+file://${ROOT}`);
+  // npm 12 refuses a git dependency unless it is allowed.
+  install(project, '--allow-git=root', `git+file://${ROOT}`);
   checkApplication(project, name);
 }
 

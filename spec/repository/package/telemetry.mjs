@@ -3,12 +3,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from './tarball.mjs';
 
-const { devDependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+const manual = readFileSync(join(ROOT, 'docs', 'observability.md'), 'utf8');
 
-/** The packages that the service needs. They are installed together with the tarball. */
-export const TELEMETRY_PACKAGES = ['api', 'context-async-hooks', 'sdk-metrics', 'sdk-trace-base']
-  .map((name) => `@opentelemetry/${name}`)
-  .map((name) => `${name}@${devDependencies[name]}`);
+/** The packages that the service needs, from the manual's command. They are installed together with the tarball. */
+export const TELEMETRY_PACKAGES = manual.match(/@opentelemetry\/[\w-]+@[\d.]+/g) ?? [];
 
 /** An ES module that acquires a lock on the master whose URI is its first argument, and checks what was exported. */
 export const tracedService = (name) => `
