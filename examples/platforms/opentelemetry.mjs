@@ -1,7 +1,4 @@
-/**
- * A complete OpenTelemetry setup, which prints its spans and metrics. Install the four packages that it imports with
- * the command in docs/observability.md, which chooses versions that work together.
- */
+/** A complete OpenTelemetry setup, which prints its spans and metrics. docs/observability.md says what to install. */
 import { context, metrics, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { ConsoleMetricExporter, MeterProvider, PeriodicExportingMetricReader } from '@opentelemetry/sdk-metrics';
