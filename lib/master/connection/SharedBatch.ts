@@ -1,7 +1,7 @@
 /**
  * Decides when the connections of one lock write the commands that they hold back (see `WriteBatcher`).
  *
- * In a process that has just shown such a wait to be short, they wait for the end of the turn of the event loop. Each
+ * They wait for the end of the turn of the event loop if the process has just shown that this takes little time. Each
  * request of an HTTP service has a callback, and so a tick, of its own, and only a turn contains several. In any other
  * process they wait only for the end of the tick. If it computes or blocks, a command would otherwise wait for one
  * piece of work and its reply for the next, and if a script crashed, its last releases would never be sent.
@@ -29,6 +29,11 @@ export class SharedBatch {
   readonly #flushes: (() => void)[] = [];
   #endsWithTick = false;
   #shortBatchCount = 0;
+  /**
+   * Whether the previous turn went on for long after its last batch had opened. The requests that pile up during each
+   * chunk of a computation make many short batches, which must not let the later ones wait for the next chunk.
+   */
+  #hasTurnEndedLate = false;
   /** When the latest batch was opened; null once it has been counted. */
   #openedMs: number | null = null;
   /** The callback that ends a batch can be lost like a timer, which would hold its commands back for ever. */
@@ -37,10 +42,17 @@ export class SharedBatch {
   /** Calls `flush` when the open batch ends. It opens one if necessary. */
   join(flush: () => void): void {
     if (this.#flushes.push(flush) > 1) return;
-    this.#countLatestBatch();
-    this.#openedMs = performance.now();
-    if (this.#endsWithTick || this.#shortBatchCount < MIN_SHORT_BATCHES) atEndOfTick(this.#end);
-    atEndOfTurn(this.#endTurn);
+    const openedMs = performance.now();
+    this.#countLatestBatch(openedMs);
+    this.#openedMs = openedMs;
+    const waitsForTurn = this.#shortBatchCount >= MIN_SHORT_BATCHES && !this.#hasTurnEndedLate;
+    if (this.#endsWithTick || !waitsForTurn) atEndOfTick(this.#end);
+    atEndOfTurn(() => {
+      const nowMs = performance.now();
+      this.#countLatestBatch(nowMs);
+      this.#hasTurnEndedLate = nowMs - openedMs > SHORT_BATCH_MS;
+      this.#end();
+    });
   }
 
   /** Makes the open batch, or else the next one, end with its tick. */
@@ -50,17 +62,12 @@ export class SharedBatch {
     if (this.#flushes.length > 0) atEndOfTick(this.#end);
   }
 
-  #countLatestBatch(): void {
+  #countLatestBatch(nowMs: number): void {
     if (this.#openedMs === null) return;
-    const isShort = performance.now() - this.#openedMs <= SHORT_BATCH_MS;
+    const isShort = nowMs - this.#openedMs <= SHORT_BATCH_MS;
     this.#shortBatchCount = isShort ? this.#shortBatchCount + 1 : 0;
     this.#openedMs = null;
   }
-
-  readonly #endTurn = (): void => {
-    this.#countLatestBatch();
-    this.#end();
-  };
 
   readonly #end = (): void => {
     for (const flush of this.#flushes.splice(0)) flush();

@@ -23,6 +23,9 @@ const ROWS = [
   { chunkMs: 300, maxTurns: 0 },
 ];
 
+/** So many callers make each call in a callback of its own, as the requests of a service do. */
+const REQUESTS = 15;
+
 /**
  * Lets each caller acquire and release one key after another, while the process works for `chunkMs` in every turn.
  *
@@ -41,6 +44,7 @@ async function turnsBeforeWrites(lock: RedisLock, callers: number, chunkMs: numb
   const runCaller = async (_: unknown, caller: number): Promise<void> => {
     for (let index = 0; index < LOCKS_PER_CALLER; index += 1) {
       const key = `${index === 0 ? 'first' : 'measured'} ${caller} ${index}`;
+      if (callers === REQUESTS) await nextTurn();
       turnOfCall.set(key, turn);
       expect(await lock.tryAcquireLock(null, key, LONG)).to.equal(true);
       turnOfCall.set(key, turn);
@@ -68,7 +72,7 @@ for (const size of [1, 3]) {
     const open = locks.opener(masters, { restart_guard: 0 });
     afterEach(() => sinon.restore());
 
-    for (const callers of [1, 4]) {
+    for (const callers of [1, 4, REQUESTS]) {
       for (const { chunkMs, maxTurns } of ROWS) {
         it(`holds the commands of ${callers} caller(s) back for at most ${maxTurns} turn(s) of ${chunkMs} ms`, async () => {
           const lock = await open();

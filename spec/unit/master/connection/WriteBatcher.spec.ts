@@ -179,6 +179,20 @@ describe('WriteBatcher', () => {
     expect(await areWrittenBefore([0, 0])).to.eql([false, false]);
   });
 
+  it('waits for no batch of a turn after one that ended late, however many requests have piled up', async () => {
+    const writtenBeforeChunk: number[] = [];
+    for (const chunkMs of [11, 11, 0, 0]) {
+      written = [];
+      for (let count = 0; count < 11; count += 1) setImmediate(() => send('a'));
+      await nextTick();
+      writtenBeforeChunk.push(written.length);
+      nowMs += chunkMs;
+      await nextTick();
+    }
+
+    expect(writtenBeforeChunk).to.eql([0, 11, 11, 0]);
+  });
+
   for (const [callbackMs, expected] of [
     [10, 8],
     [11, 12],
