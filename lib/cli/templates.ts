@@ -25,9 +25,9 @@ export function findTemplateParameter(json: string): string | null {
   return plain === undefined ? null : `\${${plain}}`;
 }
 
-/** Replaces YAML's comments with spaces, so that all offsets stay the same. */
+/** Replaces YAML's comments with spaces, so that all offsets stay the same. A tag such as `{{ #if }}` is kept. */
 export function blankComments(text: string): string {
-  return text.replaceAll(/(?<!\S)#.*/g, (comment) => ' '.repeat(comment.length));
+  return text.replaceAll(/(?<!\S|\{\{ )#.*/g, (comment) => ' '.repeat(comment.length));
 }
 
 /**
@@ -37,7 +37,9 @@ export function blankComments(text: string): string {
 export function offsetOfParameter(text: string, parameter: string, entryOffset: number): number | undefined {
   const name = parameter.replaceAll(/\W/g, '');
   const matches = [...blankComments(text).matchAll(/(?:\{\{|\$)[^\w\n]{0,20}(\w*)/g)];
-  const offsets = matches.filter((match) => match[1] === name).map(({ index }) => index);
+  const offsets = matches
+    .filter((match) => match[1] === name && match[0][0] === parameter[0])
+    .map(({ index }) => index);
   return offsets.find((offset) => offset >= entryOffset) ?? offsets[0];
 }
 
