@@ -34,8 +34,8 @@ describe('A single attempt that an add-on repeats', () => {
     const lock = await open({ node_timeout: 5_000 });
     const areLast = activateThrottle();
 
-    // The job may start for 90% of its period, which is longer than the wait for a turn, but not than the pause after it.
-    expect(await oncePer(lock.mutex('job'), 6_600, () => 'ran')).to.equal('ran');
+    // The job may start for 90% of its period, which leaves time for a turn and a pause, but not for another try.
+    expect(await oncePer(lock.mutex('job'), 7_700, () => 'ran')).to.equal('ran');
     expect(areLast()).to.eql([]);
   });
 
@@ -67,7 +67,7 @@ describe('A single attempt that an add-on repeats', () => {
       Array.from({ length: 20 }, (_, index) => oncePer(lock.mutex(`${periodMs} ${index}`), periodMs, () => 'ran'));
     const patientJobs = start(LONG);
     await until(() => run.callCount >= patientJobs.length, 'the jobs are throttled');
-    const errors = await Promise.all(start(2_000).map(rejectionOf));
+    const errors = await Promise.all(start(4_000).map(rejectionOf));
     await master.resume();
 
     expect(errors.filter((error) => !isLockError(error, 'NO_QUORUM'))).to.eql([]);
