@@ -45,7 +45,7 @@ export class ServerStallBudget {
     }
   }
 
-  /** Whether the call will still wait for a stalled server that many ms from now. */
+  /** Whether the call will still wait for a stalled server `ms` from now. */
   outlasts(ms: number): boolean {
     return performance.now() + ms - this.#startedMs < this.timeoutMs;
   }

@@ -6,9 +6,9 @@
  * - Some hosted services confine each script to one hash slot or shard. The user then puts a hash tag in `key_prefix`.
  *   Wait queues, permits and reader indexes contain the lock's key, so they are in its slot already.
  *
- * That leaves the guard record, the pub/sub channels and the clock. Each of those is replaced only if it cannot work as
- * it is, so that it stays shared with processes that use the standard name. `connection/restrictions.ts` finds out
- * which those are.
+ * Such a service may also put the guard record, the pub/sub channels or the clock out of a script's reach. Each of
+ * those is replaced only if it cannot work as it is, so that it stays shared with processes that use the standard name.
+ * `connection/restrictions.ts` finds out which those are.
  */
 import { CHANNEL_PREFIX, CLOCK_KEY, GUARD_KEY, ROUTING_KEY, VOTING_HASH_TAGS } from '../protocol/constants';
 import { defineScript, type Script, type ScriptArgument } from '../protocol/Script';

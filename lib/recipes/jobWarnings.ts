@@ -45,8 +45,8 @@ export function warnWhenOverdue(job: Locker, lease: Lease, periodMs: number): ()
   if (lease.remainingMaxHoldMs() < Infinity) return () => {};
   const overdueMs = Math.max(2 * periodMs, MIN_OVERDUE_MS);
   let timer: Timer | undefined;
-  // No step outlasts the lease. A single timer would overflow for a monthly job, and would make a test that runs its
-  // pending fake timers jump ahead by two periods.
+  // We wait in steps that are no longer than the lease. A single timer would overflow for a period of two weeks, and
+  // would make a test that runs its pending fake timers jump ahead by two periods.
   const wait = (leftMs: number): void => {
     if (!lease.isValid() || job.closing.aborted) return;
     if (leftMs <= 0) return warnHourly(job, 'overdue', describeOverdueRun(lease, overdueMs));
@@ -73,8 +73,8 @@ export function describeLongerPeriod(keys: readonly string[], periodMs: number, 
   const markers = quoteKeys(keys.map((key) => key + RUN_MARKER_SUFFIX));
   return (
     `The job ${quoteKeys(keys)} cannot run for another ${describeTime(remainingMs)}, because its last run had a ` +
-    `longer period than the current one of ${periodMs} ms. To start it sooner, release its run marker ${markers} ` +
-    'with forceRelease() or "redlock release KEY --force"'
+    `longer period than the current one of ${periodMs} ms. To start it sooner, pass the key of its run ` +
+    `marker, ${markers}, to forceRelease() or to "redlock release --force"`
   );
 }
 
