@@ -89,10 +89,13 @@ describe('The Markdown files that comments in lib name', () => {
   });
 
   it("are not confused with the project's README", () => {
-    const script = { file: 'lib/protocol/lua/a.lua', text: '-- See ../README.md, `README.md` and protocol/README.md.' };
+    const script = {
+      file: 'lib/protocol/lua/a.lua',
+      text: '-- See ../../README.md, `README.md` and protocol/README.md.',
+    };
     const missing = markdownPathsIn(script).filter((path) => !existsForComment(script, path));
 
-    expect(missing).to.deep.equal(['../README.md', 'README.md']);
+    expect(missing).to.deep.equal(['../../README.md', 'README.md']);
   });
 });
 
