@@ -64,12 +64,10 @@ describe('The retries of a lock', () => {
     return { rounds: spy.callCount, tookMs: performance.now() - startedMs };
   }
 
-  for (const [retries, rounds] of [
-    [0, 1],
-    [1, 2],
-    [7, 8],
-  ] as const) {
+  for (const retries of [0, 1, 2, 7]) {
     for (const notify of [false, true]) {
+      // The attempt that joins the wait queues must not use up the only retry.
+      const rounds = retries === 1 && notify ? 3 : retries + 1;
       const title = `lead to ${rounds} attempts without a timeout when ${retries} is configured`;
       it(`${title}, ${notify ? 'with' : 'without'} notifications`, async () => {
         const lock = await open({ notify, retries });

@@ -56,6 +56,17 @@ describe('RetrySchedule and CallBudget', () => {
   });
 
   describe('without a timeout', () => {
+    for (const hasProgress of [false, true]) {
+      it(`${hasProgress ? 'forgets' : 'makes up for'} the delay of an immediate retry (progress: ${hasProgress})`, () => {
+        const schedule = scheduleOf(null, 2);
+        schedule.budget.consumeImmediateRetry();
+        if (hasProgress) schedule.scheduleNext({ hasProgress });
+        clock.tick(5 * DELAY_MS);
+        schedule.scheduleNext();
+        expect(schedule.nextAttemptMs - performance.now()).to.equal(hasProgress ? DELAY_MS : 2 * DELAY_MS);
+      });
+    }
+
     it('keeps its last retry at the end of the window when a notification may have been lost', () => {
       sandbox.stub(Math, 'random').returns(0);
       const schedule = scheduleOf(null, 1, DELAY_MS / 2);
