@@ -8,12 +8,13 @@
  *   arguments through untouched, and resolves as soon as a majority has voted for or against.
  * - `_attemptOperationOnClient` is replaced on our instance, so that a vote comes from a `MasterClient`.
  *
- * The public methods (`acquire`, `extend`, `release`, `using`) do not serve, because they:
+ * The public methods (`acquire`, `extend`, `release`, `using`) do not serve, because they run redlock's own scripts,
+ * which have no admission check, wait queue, readers or fencing tokens. They also create several errors for each vote
+ * against, although contention is normal.
  *
- * - run redlock's own scripts, which have no admission check, wait queue, readers or fencing tokens;
- * - retry without rolling back, so that a second attempt is refused by the keys of the first;
- * - measure validity from the first attempt, and can return a lock that has already expired;
- * - create several errors for each vote against, although contention is normal.
+ * Its retry loop, `_execute`, could run our rounds. But it fixes its count at the start, and sleeps on a timer that
+ * nothing can cancel. A waiter could not be woken by a release, back off, or get its retries back when the lock changes
+ * hands, and the timer would keep the process alive after `close`. So `AcquireLoop` retries, by the same settings.
  *
  * The specs in spec/features/upstream show redlock's behaviour beside ours. If an upgrade removes or bypasses
  * `_attemptOperation`, "this library runs its rounds in redlock" in spec/features/upstream/releases.slow.spec.ts fails.
