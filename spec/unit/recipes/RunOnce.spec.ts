@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
+import { spy } from 'sinon';
 import { oncePer } from '../../../lib';
 import { MAX_OUTAGE_MS, OUTAGE_RETRY_MS } from '../../../lib/recipes/RunMarker';
 import { RunOnce } from '../../../lib/recipes/RunOnce';
@@ -36,6 +37,28 @@ describe('The loop around a job', () => {
 
     expect(await masters.run(running, MAX_OUTAGE_MS + 2 * OUTAGE_RETRY_MS)).to.equal(failure);
     expect(Date.now() - startedMs).to.be.at.least(MAX_OUTAGE_MS);
+  });
+
+  it('runs all of 50 jobs on an idle master that has become slow', async () => {
+    const lock = await masters.open({}, 1);
+    await masters.advance(3_000);
+    masters.at(0).slowness.begin(1_200, MAX_OUTAGE_MS, 'disk');
+    const jobs = Array.from({ length: 50 }, (_, id) => oncePer(lock.mutex(`job ${id}`), 15_000, () => 'ran'));
+
+    expect(await masters.run(Promise.all(jobs), MAX_OUTAGE_MS)).to.eql(jobs.map(() => 'ran'));
+  });
+
+  it('does not let the throttle hold back its last try in a long outage', async () => {
+    const job = masters.create().mutex('job');
+    const withoutRetryLimit = spy(job, 'withoutRetryLimit');
+    const mayBeHeldBack: unknown[] = [];
+    const running = new RunOnce(job, 100 * MAX_OUTAGE_MS, false).run(() => {
+      mayBeHeldBack.push(withoutRetryLimit.firstCall.args[0]?.isRepeatedAfter?.(500));
+      return Promise.reject(noQuorumError());
+    });
+    await masters.run(Promise.allSettled([running]), 2 * MAX_OUTAGE_MS);
+
+    expect([mayBeHeldBack[1], mayBeHeldBack.at(-1)]).to.eql([true, false]);
   });
 
   it('may wait for a whole period again once it has waited for the next one', async () => {
