@@ -6,9 +6,7 @@ import { OBSERVER } from '../api/internalMembers';
 import type { Locker } from '../api/Locker';
 import { quoteKeys } from '../contract/errors';
 import type { Lease } from '../lease/Lease';
-import { onAbort } from '../runtime/onAbort';
 import { isOlderThan } from '../runtime/Stopwatch';
-import { Timer } from '../runtime/Timer';
 import { RUN_MARKER_SUFFIX } from '../protocol/constants';
 
 /** A run is overdue after two periods, but not before this time, because a poller's runs often outlast its period. */
@@ -38,27 +36,23 @@ export function warnHourly({ owner, context }: Locker, kind: WarningKind, proble
  * Warns if a run lasts so long that it probably hangs. Its lock would be renewed for as long as the process lives, and
  * every host would skip the job in silence.
  *
+ * Those renewals trigger the check. A timer of its own would change how far the clock jumps when the test of a job runs
+ * its pending fake timers.
+ *
  * @returns a function that stops watching
  */
 export function warnWhenOverdue(job: Locker, lease: Lease, periodMs: number): () => void {
-  // With `maxHold`, the user has said how long a run may take, and the loss of the lock has a warning of its own.
-  if (lease.remainingMaxHoldMs() < Infinity) return () => {};
-  const overdueMs = Math.max(2 * periodMs, MIN_OVERDUE_MS);
-  let timer: Timer | undefined;
-  // We wait in steps that are no longer than the lease. A single timer would overflow for a period of two weeks, and
-  // would make a test that runs its pending fake timers jump ahead by two periods.
-  const wait = (leftMs: number): void => {
-    if (!lease.isValid() || job.closing.aborted) return;
-    if (leftMs <= 0) return warnHourly(job, 'overdue', describeOverdueRun(lease, overdueMs));
-    const stepMs = Math.min(leftMs, Math.max(1, lease.remaining()));
-    timer = new Timer(() => wait(leftMs - stepMs), stepMs, { isBackground: true });
-  };
-  wait(overdueMs);
-  const disconnect = onAbort(job.closing, () => timer?.clear());
-  return () => {
-    timer?.clear();
-    disconnect();
-  };
+  // With `maxHold`, the user has said how long a run may take, and the loss of the lock has a warning of its own. A
+  // lease from an older copy of this package does not report its renewals.
+  if (lease.remainingMaxHoldMs() < Infinity || lease.onExtension === undefined) return () => {};
+  const startedMs = performance.now();
+  const stopWatching = lease.onExtension(() => {
+    const runningMs = performance.now() - startedMs;
+    if (runningMs < Math.max(2 * periodMs, MIN_OVERDUE_MS)) return;
+    stopWatching();
+    warnHourly(job, 'overdue', describeOverdueRun(lease, runningMs));
+  });
+  return stopWatching;
 }
 
 function describeOverdueRun({ keys }: Lease, runningMs: number): string {

@@ -100,6 +100,11 @@ export class NestedLease implements Lease {
     await Promise.all(this.#roots.map((root) => root.renew(ttlIfLonger(root))));
   }
 
+  onExtension(callback: () => void): () => void {
+    const removers = this.#roots.map((root) => root.onExtension?.(callback));
+    return () => removers.forEach((remove) => remove?.());
+  }
+
   async release(options?: ReleaseOptions | null): Promise<ReleaseOutcome> {
     const isValid = this.isValid();
     if (this.#outcome === null) {

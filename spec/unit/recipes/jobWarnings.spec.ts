@@ -1,7 +1,6 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
-import { oncePer, RedisLock, resetMemoryLocks, type Lease, type Locker } from '../../../lib';
-import { warnWhenOverdue } from '../../../lib/recipes/jobWarnings';
+import { oncePer, RedisLock, resetMemoryLocks, type Locker } from '../../../lib';
 import { MAX_TIMER_MS } from '../../../lib/runtime/Timer';
 import { activeTimers } from '../../support/activeTimers';
 import { TIMERS } from '../../support/fakeTimers';
@@ -38,11 +37,11 @@ describe('The warning about a job that hangs', () => {
     [10_000, 10 * MINUTE_MS],
     [HOUR_MS / 2, HOUR_MS],
   ] as const) {
-    it(`comes after ${dueMs} ms for a period of ${periodMs} ms, and names the job and maxHold`, async () => {
+    it(`comes with the first renewal after ${dueMs} ms for a period of ${periodMs} ms, and names the job and maxHold`, async () => {
       startHung(lock.mutex('sync', { ttl: 7 * MINUTE_MS }), periodMs);
       await clock.tickAsync(dueMs - 1_000);
       expect(warnings).to.eql([]);
-      await clock.tickAsync(2_000);
+      await clock.tickAsync(1_000 + (7 * MINUTE_MS) / 3);
       expect(warnings).to.have.lengthOf(1);
       expect(warnings[0]).to.include('"sync"').and.include('maxHold');
       await clock.tickAsync(1.5 * HOUR_MS);
@@ -51,19 +50,11 @@ describe('The warning about a job that hangs', () => {
     });
   }
 
-  it('does not come early if two periods are too long for a timer', () => {
-    const lease = {
-      keys: ['monthly'],
-      isValid: () => true,
-      remaining: () => DAY_MS,
-      remainingMaxHoldMs: () => Infinity,
-    };
-    warnWhenOverdue(lock.mutex('monthly'), lease as unknown as Lease, MAX_TIMER_MS);
-    clock.tick(2 * MAX_TIMER_MS - 1);
-    expect(warnings).to.eql([]);
-    clock.tick(1);
+  it('does not come early if two periods are too long for a timer', async () => {
+    startHung(lock.mutex('monthly'), MAX_TIMER_MS);
+    await clock.tickAsync(HOUR_MS);
 
-    expect(warnings).to.have.lengthOf(1);
+    expect(reports()).to.eql([]);
   });
 
   it('is not repeated for every key, but comes again for a job that hangs much later', async () => {
@@ -82,6 +73,17 @@ describe('The warning about a job that hangs', () => {
 
   const CASES: [title: string, start: () => unknown, count: number][] = [
     ['comes for a permit', () => startHung(lock.semaphore('job', 2)), 1],
+    [
+      'comes for a job that has re-entered its lock',
+      () => lock.mutex('job').withLock((within) => oncePer(lock.mutex('job', { within }), MINUTE_MS, hang)),
+      1,
+    ],
+    [
+      'does not come for the holder around a job that has ended',
+      () =>
+        lock.mutex('job').withLock((within) => oncePer(lock.mutex('job', { within }), MINUTE_MS, () => {}).then(hang)),
+      0,
+    ],
     ['comes for a reader with retry', () => startHung(lock.readWriteLock('job').read, MINUTE_MS, true), 1],
     ['does not come for another reader, which keeps no run out', () => startHung(lock.readWriteLock('job').read), 0],
     ['does not come if the job has a maxHold', () => startHung(lock.mutex('job', { maxHold: HOUR_MS })), 0],
@@ -134,13 +136,13 @@ describe('The warning about a job that hangs', () => {
     expect(clock.countTimers()).to.equal(0);
   });
 
-  it('does not make a test that runs its pending timers jump ahead by two periods', async () => {
-    startHung(lock.mutex('job'), DAY_MS);
+  it('does not cost the lock of a test that runs its pending timers synchronously', async () => {
+    const pause = (): Promise<string> => new Promise((resolve) => setTimeout(resolve, 1_000, 'ran'));
+    const running = oncePer(lock.mutex('job'), DAY_MS, pause);
     await clock.tickAsync(0);
-    const startedMs = clock.now;
-    await clock.runToLastAsync();
+    clock.runToLast();
 
-    expect(clock.now - startedMs).to.be.at.most(MINUTE_MS);
+    expect(await running).to.equal('ran');
   });
 
   it('does not keep the process alive', async () => {
