@@ -19,6 +19,7 @@
  */
 import { CallBudget } from '../../acquire/CallBudget';
 import type { LockConfig } from '../../config/LockConfig';
+import { haveSameSettings } from '../../config/warnings/reconfiguration';
 import type { CancelSignal } from '../../contract/CancelSignal';
 import type { ContextLike } from '../../contract/Context';
 import { isLockError } from '../../contract/ErrorCode';
@@ -28,6 +29,7 @@ import { GaugePublisher } from '../../observe/GaugePublisher';
 import type { OpenProgress } from '../../quorum/MasterSet';
 import { isTransientOpenError } from '../../quorum/openErrors';
 import type { Sleeper } from '../../quorum/RecoveryWatcher';
+import { atEndOfTick } from '../../runtime/deferral';
 import { runDetached } from '../../runtime/detached';
 import { TimerOrigin } from '../../runtime/lostTimers';
 import { sleep, untilAborted } from '../../runtime/sleep';
@@ -72,7 +74,7 @@ interface Opening {
 type State =
   | { readonly kind: 'closed' }
   | Opening
-  | { readonly kind: 'open'; readonly session: Session }
+  | { readonly kind: 'open'; readonly session: Session; readonly config: LockConfig }
   | { readonly kind: 'closing'; readonly closed: Promise<void>; readonly session: Session | null };
 
 /** A call of `open`, or a call that opens the lock on first use. */
@@ -146,8 +148,25 @@ export class Lifecycle {
     return this.session?.status() ?? this.#closedStatus;
   }
 
-  /** A new configuration may name other masters, about which the failed openings say nothing. */
-  forgetOutage(): void {
+  onConfigured(): void {
+    // A new configuration may name other masters, about which the failed openings say nothing.
+    this.#forgetOutage();
+    this.#warnOfUnusedConfig();
+  }
+
+  /** The warning is deferred, because `configure`, `close` and `open` in a row is a correct way to apply settings. */
+  #warnOfUnusedConfig(): void {
+    const state = this.#state;
+    if (state.kind !== 'open' || state.config === this.owner.config()) return;
+    atEndOfTick(() => {
+      if (this.#state !== state || haveSameSettings(state.config, this.owner.config())) return;
+      state.session.observer.warnOnce(
+        'configure() does not change an open lock. The new settings apply only after close() and open()',
+      );
+    });
+  }
+
+  #forgetOutage(): void {
     this.#outage.sinceMs = Infinity;
   }
 
@@ -344,12 +363,13 @@ export class Lifecycle {
     const end = (next: State, isOutage: boolean): void => {
       // A `close` may have changed the state meanwhile.
       if (this.#state === opening) this.#state = next;
-      if (!isOutage) this.forgetOutage();
+      if (!isOutage) this.#forgetOutage();
       this.#closedStatus = next.kind === 'open' ? NOT_OPEN_STATUS : foundStatus;
       this.#lastOpeningEndedMs = performance.now();
+      this.#warnOfUnusedConfig();
     };
     opened.then(
-      (session) => end({ kind: 'open', session }, false),
+      (session) => end({ kind: 'open', session, config }, false),
       (error: unknown) => end({ kind: 'closed' }, isTransientOpenError(error)),
     );
     const opening: Opening = { kind: 'opening', opened, cancel, timers: new TimerOrigin(), progress: null };
@@ -383,7 +403,7 @@ export class Lifecycle {
     this.#closing.abort(closedError(context));
     // Its calls are about to get CLOSED. A call that follows the next `open` must not join them.
     this.#demand = null;
-    this.forgetOutage();
+    this.#forgetOutage();
     await this.#endSession(context, drainMs);
     // An `open` that was waiting for this call may have begun the next opening already.
     if (this.closing.aborted) this.#gauges.end();
