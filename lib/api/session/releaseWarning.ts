@@ -1,0 +1,25 @@
+/**
+ * Detects a program that has replaced `acquireLock` with a lease, but has kept its `releaseLock`. That call succeeds
+ * and frees nothing, so a lease with `autoRenew` would keep the lock for as long as the process runs.
+ */
+import type { ContextLike } from '../../contract/Context';
+import { quoteKey } from '../../contract/printable';
+import { writersOf } from '../../reentrancy/criticalSections';
+import { atEndOfTick } from '../../runtime/deferral';
+import type { Session } from './Session';
+
+/** Call this when `releaseLock` has found nothing to release. */
+export function warnIfHeldAsLease({ localQueues, leases, observer }: Session, context: ContextLike, key: string): void {
+  const lease = localQueues.holderOf(key);
+  if (lease === null) return;
+  // A repeated release can come just after another request's grant, before its `acquireLock` or `withLock` has taken
+  // charge of the lease. Such a lease will be released, and must not cause a warning.
+  atEndOfTick(() => {
+    const isUnderWithLock = [...writersOf(key)].some((section) => section.lease === lease);
+    if (lease.remaining() === 0 || leases.isBound(key) || isUnderWithLock) return;
+    const message =
+      `releaseLock() has not released ${quoteKey(key)}, because this instance holds it as a lease. It releases only ` +
+      'the locks of acquireLock() and tryAcquireLock(). The holder of the lease must call lease.release()';
+    observer.warnOnce(message, 'releaseLock of a lease', context);
+  });
+}
