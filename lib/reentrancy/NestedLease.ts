@@ -61,9 +61,8 @@ export class NestedLease implements Lease {
     return (this.signal.reason as Error | undefined) ?? null;
   }
 
-  /** Unlike {@link error}, this is also true if the lease was released after a parent had expired unnoticed. */
   get wasLost(): boolean {
-    return this.error !== null || this.#outcome?.kind === 'lost';
+    return this.error !== null;
   }
 
   remaining(): number {
@@ -106,7 +105,7 @@ export class NestedLease implements Lease {
   }
 
   async release(options?: ReleaseOptions | null): Promise<ReleaseOutcome> {
-    const isValid = this.isValid();
+    const isValid = this.error === null && this.#outcome === null;
     if (this.#outcome === null) {
       // The lock stays with the enclosing holder, which is what `handed-over` means here.
       this.#outcome = { kind: isValid ? 'handed-over' : 'lost', masters: [] };
@@ -165,8 +164,8 @@ export class NestedLease implements Lease {
           this.keys,
           `the enclosing call has ${parentError === undefined ? 'released' : 'lost'} it`,
         );
-    this.#controller.abort(parentError === undefined ? error : error.withCause(parentError));
     this.#unsubscribe();
+    this.#controller.abort(parentError === undefined ? error : error.withCause(parentError));
     return this;
   }
 
