@@ -71,11 +71,19 @@ interface Opening {
   progress: OpenProgress | null;
 }
 
+interface Closing {
+  readonly kind: 'closing';
+  readonly closed: Promise<void>;
+  readonly session: Session | null;
+  /** The drain that was asked for. It becomes null once the abort listeners that `close` calls have returned. */
+  drainMs: number | null;
+}
+
 type State =
   | { readonly kind: 'closed' }
   | Opening
   | { readonly kind: 'open'; readonly session: Session; readonly config: LockConfig }
-  | { readonly kind: 'closing'; readonly closed: Promise<void>; readonly session: Session | null };
+  | Closing;
 
 /** A call of `open`, or a call that opens the lock on first use. */
 interface Waiter {
@@ -133,10 +141,11 @@ export class Lifecycle {
     return this.#state.session;
   }
 
-  /** The session in which leases may be held. This includes a session that `close` is still draining. */
+  /** The session in which leases may be held. After `close`, its abort listeners and its drain still need it. */
   get openOrDrainingSession(): Session | null {
     const state = this.#state;
-    return state.kind === 'closing' && state.session?.isDraining === true ? state.session : this.session;
+    if (state.kind !== 'closing') return this.session;
+    return state.drainMs !== null || state.session?.isDraining === true ? state.session : null;
   }
 
   /** Fires as soon as `close` is called, before any drain. The next `open` replaces it. */
@@ -145,7 +154,10 @@ export class Lifecycle {
   }
 
   status(): LockStatus {
-    return this.session?.status() ?? this.#closedStatus;
+    const status = this.openOrDrainingSession?.status();
+    if (status === undefined || this.kind === 'open') return status ?? this.#closedStatus;
+    // A drain must not look ready to a probe, but an operator needs to see which locks it is waiting for.
+    return { ...status, isOpen: false, canLock: false, quorum: 0, masters: [] };
   }
 
   onConfigured(): void {
@@ -324,14 +336,13 @@ export class Lifecycle {
   /** Waits for the current opening, or for a new one if there is none. */
   async #joinOpening(context: ContextLike, closing: AbortSignal): Promise<void> {
     // An opening whose timers will never fire might never end, so it is abandoned and started again.
-    if (this.#state.kind === 'opening' && this.#state.timers.isLost) void this.#endSession(null, 0);
+    if (this.#state.kind === 'opening' && this.#state.timers.isLost) void this.#endSession(closedError(null), 0);
     while (this.#state.kind === 'closing') {
       await this.#state.closed;
       closing.throwIfAborted();
     }
     if (this.#state.kind === 'open') return;
     const opening = this.#state.kind === 'opening' ? this.#state : this.#startOpening(context);
-    this.#state = opening;
     // All callers await the same promise, so they continue in the order in which they called.
     await opening.opened;
     opening.cancel.signal.throwIfAborted();
@@ -353,13 +364,8 @@ export class Lifecycle {
     };
     const { isOnlyLooking } = this;
     const request = { context, config, references: this.owner.references(), signal: cancel.signal, isOnlyLooking };
-    // The connections outlive the request that opens them.
-    const opened = runDetached(openSession, {
-      ...request,
-      gauges: this.#gauges,
-      onNoQuorum: keepStatus,
-      shouldContinue,
-    });
+    let follow!: (work: Promise<Session>) => void;
+    const opened = new Promise<Session>((resolve) => (follow = resolve));
     const end = (next: State, isOutage: boolean): void => {
       // A `close` may have changed the state meanwhile.
       if (this.#state === opening) this.#state = next;
@@ -373,6 +379,11 @@ export class Lifecycle {
       (error: unknown) => end({ kind: 'closed' }, isTransientOpenError(error)),
     );
     const opening: Opening = { kind: 'opening', opened, cancel, timers: new TimerOrigin(), progress: null };
+    // The state changes first. Otherwise a logger or a credential function that uses the lock, if only to read its
+    // status, would start a second opening, whose connections nothing would close.
+    this.#state = opening;
+    // The connections outlive the request that opens them.
+    follow(runDetached(openSession, { ...request, gauges: this.#gauges, onNoQuorum: keepStatus, shouldContinue }));
     return opening;
   }
 
@@ -400,30 +411,36 @@ export class Lifecycle {
 
   /** May be called more than once, and before any `open`. It cancels an opening that is in progress. */
   async close(context: ContextLike, drainMs: number): Promise<void> {
-    this.#closing.abort(closedError(context));
+    const error = closedError(context);
     // Its calls are about to get CLOSED. A call that follows the next `open` must not join them.
     this.#demand = null;
     this.#forgetOutage();
-    await this.#endSession(context, drainMs);
+    await this.#endSession(error, drainMs, this.#closing);
     // An `open` that was waiting for this call may have begun the next opening already.
     if (this.closing.aborted) this.#gauges.end();
     this.#closedStatus = NOT_OPEN_STATUS;
   }
 
-  async #endSession(context: ContextLike, drainMs: number): Promise<void> {
+  /** Changes the state before it aborts `closing`, because a listener may call `close` or `open` itself. */
+  async #endSession(error: Error, drainMs: number, closing?: AbortController): Promise<void> {
     const state = this.#state;
-    if (state.kind === 'closed') return;
-    if (state.kind === 'closing') return state.closed;
-    if (state.kind === 'open') return this.#startClosing(state.session.close(drainMs), state.session);
-    state.cancel.abort(closedError(context));
-    const ended = state.opened.catch(() => null).then((session) => session?.close());
-    return this.#startClosing(ended, null);
-  }
-
-  #startClosing(work: Promise<void>, session: Session | null): Promise<void> {
-    const ended = work.finally(() => (this.#state = { kind: 'closed' }));
-    this.#state = { kind: 'closing', closed: ended, session };
-    return ended;
+    if (state.kind === 'closed') return closing?.abort(error);
+    if (state.kind === 'closing') {
+      // A leader's listener runs before the drain begins, so it can still ask for one, and must not cancel one.
+      if (state.drainMs !== null) state.drainMs = Math.max(state.drainMs, drainMs);
+      closing?.abort(error);
+      return state.closed;
+    }
+    let follow!: (work: Promise<void>) => void;
+    const closed = new Promise<void>((resolve) => (follow = resolve)).finally(() => (this.#state = { kind: 'closed' }));
+    const next: Closing = { kind: 'closing', closed, session: this.session, drainMs };
+    this.#state = next;
+    if (state.kind === 'opening') state.cancel.abort(error);
+    closing?.abort(error);
+    if (state.kind === 'open') follow(state.session.close(next.drainMs ?? 0));
+    else follow(state.opened.catch(() => null).then((session) => session?.close()));
+    next.drainMs = null;
+    return closed;
   }
 }
 

@@ -65,7 +65,7 @@ export interface LockStatus {
    * One entry per master. Empty while the instance is not open, except after a failed `open`, to show why it failed.
    */
   readonly masters: readonly MasterStatus[];
-  /** The number of locks that this instance holds. */
+  /** The number of locks that this instance holds, also while `close` is draining it. */
   readonly held: number;
   /** The number of this instance's calls that are waiting for a lock. */
   readonly waiters: number;
