@@ -3,15 +3,15 @@
  * instance has its own connections, so the server would eventually refuse all of its clients.
  */
 import type { ConnectionConfig } from '../../config/ConnectionConfig';
-import { formatHostAndPort, type MasterEndpoint } from '../../config/MasterEndpoint';
 import type { MasterSet } from '../../quorum/MasterSet';
+import { haveSameServers } from '../../quorum/sameServers';
 
 /** A service needs one instance or a few. The smallest plans of hosted services allow about 20 connections. */
 const WARNING_THRESHOLD = 10;
 
 /** An instance that was open when it was last checked. The references are weak so that a closed one can be freed. */
 interface Instance {
-  /** The injected client that it was created from, or else the addresses of its masters. */
+  /** The injected client that it was created from, or any string if it was given addresses. */
   readonly origin: WeakRef<object> | string;
   readonly masterSet: WeakRef<MasterSet>;
   readonly hasWarned: boolean;
@@ -26,20 +26,17 @@ const shared = globalThis as { [INSTANCES]?: readonly Instance[] };
  *
  * @returns a warning if it is one too many for its client or its masters, unless another open one has already warned
  */
-export function countInstance(
-  connections: readonly ConnectionConfig[],
-  endpoints: readonly MasterEndpoint[],
-  masterSet: MasterSet,
-): string | null {
-  if (endpoints.some(({ target }) => target.kind === 'memory')) return null;
+export function countInstance(connections: readonly ConnectionConfig[], masterSet: MasterSet): string | null {
+  const { masters } = masterSet;
+  if (masters.some(({ endpoint }) => endpoint.target.kind === 'memory')) return null;
   const [client] = connections.flatMap((connection) => connection.client?.unwrap() ?? []);
-  const addresses = endpoints.flatMap(serversOf).sort().join();
   const open = (shared[INSTANCES] ?? []).filter(isOpen);
-  const alike = open.filter(
-    ({ origin }) => (typeof origin === 'string' ? origin : origin.deref()) === (client ?? addresses),
-  );
+  const alike = open.filter(({ origin, masterSet: other }) => {
+    if (typeof origin !== 'string') return client !== undefined && origin.deref() === client;
+    return client === undefined && haveSameServers(masters, other.deref()?.masters ?? [], false);
+  });
   const shouldWarn = alike.length + 1 >= WARNING_THRESHOLD && !alike.some(({ hasWarned }) => hasWarned);
-  const origin = client === undefined ? addresses : new WeakRef(client);
+  const origin = client === undefined ? 'addresses' : new WeakRef(client);
   shared[INSTANCES] = [...open, { origin, masterSet: new WeakRef(masterSet), hasWarned: shouldWarn }];
   if (!shouldWarn) return null;
   return (
@@ -52,9 +49,4 @@ export function countInstance(
 
 function isOpen({ masterSet }: Instance): boolean {
   return masterSet.deref()?.masters.some(({ state }) => state.kind !== 'closed') === true;
-}
-
-/** The address of a voting slot is the same in every cluster, so a cluster is identified by its seed nodes. */
-function serversOf({ target, address }: MasterEndpoint): readonly string[] {
-  return target.kind === 'slot' ? target.cluster.nodes.map(formatHostAndPort) : [address];
 }

@@ -80,7 +80,7 @@ export async function openSession(request: OpenRequest): Promise<Session> {
       await masterSet.close();
       throw error;
     }
-    warn(countInstance(config.connections, endpoints, masterSet));
+    warn(countInstance(config.connections, masterSet));
     const session = new Session(config.options, masterSet, observer);
     gauges.show(() => session.gauges());
     return session;
