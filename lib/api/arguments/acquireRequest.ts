@@ -42,11 +42,15 @@ export function buildAcquireRequest(
 }
 
 /**
- * The checks that depend on the configuration, and therefore need an open session.
+ * The checks of a request that is about to go to the masters. Most depend on the configuration of the session.
  *
  * @throws BAD_KEY, BAD_OPTION
  */
-export function checkRequest({ context, keys, fencing, isRunMarker }: AcquireRequest, options: LockOptions): void {
+export function checkRequest(request: AcquireRequest, options: LockOptions): void {
+  const { context, keys, kind, fencing, isRunMarker } = request;
+  // `readWriteLock` cannot reject a list itself, because its write lock works, and so does a read that re-enters it.
+  if (kind.sharesKey && keys.length > 1)
+    throw badOptionError(context, `A read lock needs a single key, but got ${keys.length}`);
   checkReservedNames(context, keys, options);
   if (isRunMarker !== true) checkReservedSuffixes(context, keys, options);
   if (!fencing || options.restartGuardMs > 0) return;
