@@ -89,6 +89,8 @@ export class ClusterLease implements Renewable {
     const extension = this.#lastExtension.then(async () => {
       await this.quorumLease.extend(ttlMs);
       const result = await this.writePlainKeys(ttlMs).finally(() => this.#expiry?.start());
+      // The program has released the lock meanwhile, which is no loss.
+      if (this.#isReleased) return;
       if (result === 'contended') throw this.#lose(PLAIN_KEY_TAKEN);
       if (!this.isValid()) throw this.#lose(PLAIN_KEY_EXPIRED);
     });

@@ -69,6 +69,18 @@ describe('Redlock on a Redis Cluster, next to hosts that run the redlock package
     await cluster.stop();
   });
 
+  it('fulfils an extension whose write of the plain key is overtaken by a release', async () => {
+    const client = connect();
+    const lock = await new Redlock([client], { options: GENEROUS_TIMEOUTS }).acquire(['overtaken'], LONG);
+    const repair = breakScripts(client, (send) => {
+      repair();
+      return lock.release().then(send);
+    });
+
+    expect(await lock.extend(LONG)).to.include({ expiration: 0 });
+    await until(async () => (await redis.exists('overtaken')) === 0, 'the plain key is deleted');
+  });
+
   it('does not get a lock that an old host holds, and rolls its attempts back', async () => {
     await oldHost.acquire(['old-first'], LONG);
     const error: unknown = await newHost
