@@ -16,6 +16,7 @@ import { endHold, runHolding, startHold, traceWait } from './spans';
  *   `closed`, or the error `lost`.
  * - A span with an error has the code in `error.type`. A timeout of `oncePer`, `campaign` or a flight is not an error,
  *   because those wait as a matter of course. A lock that is left to expire counts as `lost`.
+ *   If discovery or a credential function throws, the type is `_OTHER`, and the text is left out as a possible secret.
  * - Both spans have `redlock.key`, with several keys joined by commas and cut at 1,024 characters. An error's message
  *   is cut at 4,096.
  * - Both have `redlock.kind`, which is `exclusive` for a mutex or a writer, `reader` or `semaphore`. It is `flight` for

@@ -157,6 +157,19 @@ describe('The OpenTelemetry spans', () => {
     expect(endings(WAIT)).to.eql(['ok', 'refused', 'timed-out', 'cancelled', 'timed-out LOCK_TIMEOUT']);
   });
 
+  it("mark a wait as an error if a credential function throws, and omit that error's text", async () => {
+    const password = (): Promise<string> => Promise.reject(new Error('Cannot parse s3cret'));
+    await rejectionOf(
+      locks
+        .create({ connections: addressesOf(masters), credential: { password } })
+        .mutex('key')
+        .acquire(),
+    );
+
+    expect(endings(WAIT)).to.eql(['failed _OTHER']);
+    expect(only(WAIT).status.message).to.include('credentials').and.not.include('s3cret');
+  });
+
   it('cover a first call that cannot connect', async () => {
     await masters[0]?.kill();
     await thrownBy(create({ connect_timeout: 50 }).mutex('key').tryAcquire(), ConnectionException, 'NO_QUORUM');
