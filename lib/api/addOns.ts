@@ -31,7 +31,7 @@ export { describeVote } from '../quorum/noQuorum';
 export { isOutageError } from '../quorum/openErrors';
 export type { AttemptResult } from '../quorum/QuorumLock';
 export type { Vote } from '../quorum/Votes';
-export { type CriticalSection, findAwaitingSections, writersOf } from '../reentrancy/criticalSections';
+export { type CriticalSection, findAwaitingSections, recipesByLease, writersOf } from '../reentrancy/criticalSections';
 export { sharesLockNamespace } from '../reentrancy/holderChain';
 export type { OpenLock };
 

@@ -37,20 +37,24 @@ export function closedWhileHeldError(context: ContextLike, keys: readonly string
   return new InvalidStateException(traceIdOf(context), ErrorCode.CLOSED, message).withDetails('key', keys.join());
 }
 
-/**
- * A nested call would wait for a lock that its own caller holds.
- *
- * @param callSite where the enclosing call acquired the lock, or null if the stack trace does not show it
- */
+/** The call whose callback awaits a nested call. */
+export interface EnclosingCall {
+  /** The function, followed by its location in the application if that is known. */
+  readonly name: string;
+  /** Whether the callback receives a lease. A leader does not. */
+  readonly hasLease: boolean;
+}
+
+/** A nested call would wait for a lock that its own caller holds. */
 export function deadlockError(
   context: ContextLike,
   keys: readonly string[],
-  callSite: string | null,
+  { name, hasLease }: EnclosingCall,
 ): ApplicationException {
+  const remedy = hasLease ? 'pass { within: lease }' : 'create both mutexes with { reentrant: true }';
   const message =
-    `This call would wait for itself: the enclosing withLock()${callSite === null ? '' : ` at ${callSite}`} ` +
-    `already holds ${quoteKeys(keys)}. To reuse that lock, pass { within: lease }. The enclosing lease must hold ` +
-    'every key of this call, ' +
+    `This call would wait for itself: the enclosing ${name} already holds ${quoteKeys(keys)}. To reuse that lock, ` +
+    `${remedy}. The enclosing lease must hold every key of this call, ` +
     'be a write lock if this call writes, and have a fencing token if this call asks for one';
   return new InvalidStateException(traceIdOf(context), ErrorCode.DEADLOCK, message).withDetails('key', keys.join());
 }

@@ -5,12 +5,12 @@
  */
 import type { AcquireRequest } from '../acquire/AcquireRequest';
 import type { AcquireSession } from '../acquire/AcquireSession';
-import { deadlockError } from '../contract/errors';
+import { deadlockError, type EnclosingCall } from '../contract/errors';
 import { quoteKey } from '../contract/printable';
 import type { Lease } from '../lease/Lease';
 import { blocks } from '../protocol/lockKinds';
 import { currentHolderChain } from './asyncContext';
-import { type CriticalSection, findAwaitingSections, listBlockers } from './criticalSections';
+import { type CriticalSection, findAwaitingSections, listBlockers, recipesByLease } from './criticalSections';
 import { holdsLeaseOf, reenter, sharesLockNamespace } from './holderChain';
 
 /**
@@ -77,7 +77,7 @@ export function checkSelfWait(
     if (caller === undefined) return wait();
     const { candidate: section, awaitedAt } = caller;
     if (policy === 'wait' || !section.isFromLocker) {
-      warnOfEndlessWait(session, request, awaitedAt);
+      warnOfEndlessWait(session, request, describeCall(section, awaitedAt));
       return wait();
     }
     // The async context has missed this holder if the first reentrant mutex of the process was created inside its
@@ -87,7 +87,7 @@ export function checkSelfWait(
     // A test uses a second `RedisLock` to stand in for another host, and calls it while the first one holds the lock. A
     // call that does not wait cannot deadlock, so it gets the result that the other host would get.
     if (section.holder.session !== session && isSingleAttempt(session, request)) return wait();
-    throw deadlockError(request.context, request.keys, awaitedAt);
+    throw deadlockError(request.context, request.keys, describeCall(section, awaitedAt));
   });
 }
 
@@ -118,11 +118,16 @@ function isSingleAttempt({ options }: AcquireSession, { timeoutMs }: AcquireRequ
 /**
  * @param awaitedAt where the application awaits the enclosing `withLock`, or null if the stack trace does not show it
  */
-function warnOfEndlessWait(session: AcquireSession, { context, keys }: AcquireRequest, awaitedAt: string | null): void {
-  const location = awaitedAt === null ? '' : ` at ${awaitedAt}`;
+function describeCall({ lease }: CriticalSection, awaitedAt: string | null): EnclosingCall {
+  const recipe = recipesByLease.get(lease);
+  const name = recipe === undefined ? `withLock()${awaitedAt === null ? '' : ` at ${awaitedAt}`}` : `${recipe}()`;
+  return { name, hasLease: recipe !== 'campaign' };
+}
+
+function warnOfEndlessWait(session: AcquireSession, { context, keys }: AcquireRequest, enclosing: EnclosingCall): void {
+  const remedy = enclosing.hasLease ? 'Pass { within: lease } to re-enter the lock' : 'Remove this call';
   const message =
     `This call will wait forever for ${keys.map(quoteKey).join(', ')}, because the enclosing ` +
-    `withLock()${location} holds it and awaits this call. ` +
-    'Pass { within: lease } to re-enter the lock, or set a timeout';
+    `${enclosing.name} holds it and awaits this call. ${remedy}, or set a timeout`;
   session.observer.emit({ kind: 'warning', context, message });
 }
