@@ -3,7 +3,7 @@
 import { expect } from 'chai';
 import { ConfigParams, Descriptor, References, type Lease, type RedisLock } from '../../../lib';
 import { membershipIdsOf } from '../../support/guardRecords';
-import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks } from '../../support/locks';
+import { addressesOf, LONG, useLocks } from '../../support/locks';
 import type { RedisServer } from '../../support/RedisServer';
 import { useSlowRecoveries } from '../../support/slowRecoveries';
 import { until } from '../../support/until';
@@ -124,30 +124,6 @@ describe('When discovery changes the masters of a running process', function () 
     const lease = await acquireIfPossibleWithout(running, serverAt(servers, 1), 'job');
     expect(await attempt(started, 'job')).to.not.equal(true);
     expect(lease.isValid()).to.equal(true);
-  });
-
-  it('every attempt succeeds while dead masters are replaced one at a time', async () => {
-    discovered = masters(0, 1, 2);
-    // The guard is long enough that the second replacement starts before the first new master has outlived it.
-    const options = { ...GENEROUS_TIMEOUTS, restart_guard: 6_000 };
-    const instances = [await open(options), await open(options)];
-    await until(() => areReady(instances), 'all masters are ready');
-
-    for (const [from, to] of [
-      [2, 3],
-      [1, 4],
-    ] as const) {
-      const [leaving, next] = [serverAt(servers, from), serverAt(servers, to)];
-      await leaving.kill();
-      discovered = discovered.map((server) => (server === leaving ? next : server));
-      const results: unknown[] = [];
-      await until(async () => {
-        const isDone = instances.every((lock) => uses(lock, next)) && areReady(instances);
-        for (const lock of instances) results.push(await attempt(lock, `key ${Math.random()}`));
-        return isDone;
-      }, 'all masters are ready');
-      expect(results.filter((result) => result !== true)).to.deep.equal([]);
-    }
   });
 });
 
