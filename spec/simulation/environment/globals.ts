@@ -1,5 +1,6 @@
 import crypto from 'node:crypto';
 import fs from 'node:fs';
+import workerThreads from 'node:worker_threads';
 import { secretOf } from '../server/secretOf';
 import type { Environment, ScheduledEvent } from './Environment';
 import type { Machine } from './Machine';
@@ -11,6 +12,7 @@ export function replaceGlobals(): void {
   };
   replace('performance', PERFORMANCE);
   Object.assign(crypto, CRYPTO);
+  Object.assign(workerThreads, { MessageChannel: SimulatedChannel });
   Object.assign(process.hrtime, { bigint: () => BigInt(Math.floor(1_000_000 * runningMachine().uptimeMs)) });
   Object.assign(fs, { readFileSync, readlinkSync: () => 'time:[1]' });
   replace('setTimeout', (run: (...args: unknown[]) => void, ms = 1, ...args: unknown[]) =>
@@ -59,6 +61,12 @@ const { readFileSync: readRealFile } = fs;
 /** Gives each simulated machine its own boot id. All machines report the same time namespace. */
 function readFileSync(...args: Parameters<typeof readRealFile>): string | Buffer {
   return args[0] === '/proc/sys/kernel/random/boot_id' ? `${runningMachine().bootId}\n` : readRealFile(...args);
+}
+
+/** The library sends itself a message only to wait for the next turn of the event loop. */
+class SimulatedChannel {
+  readonly port1 = { once: (_event: string, run: () => void): unknown => setImmediate(run), close(): void {} };
+  readonly port2 = { postMessage(): void {} };
 }
 
 const PERFORMANCE = {

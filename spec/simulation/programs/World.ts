@@ -67,6 +67,23 @@ export class World {
     throw result === undefined ? new Error(`This never settled: ${String(work)}`) : result.reason;
   }
 
+  /**
+   * Blocks the application's event loop, while the masters and the rival go on. As after synchronous code, the caller
+   * continues before any timer or reply that has become due.
+   */
+  block(ms: number): Promise<void> {
+    const { environment, application } = this;
+    application.stall(ms);
+    const endMs = application.stalledUntilMs;
+    return new Promise((resolve) =>
+      environment.schedule(endMs - 0.001, () => {
+        // Another part of the application may have begun a longer block in the same tick.
+        if (application.stalledUntilMs === endMs) application.resume();
+        environment.runIn(application, resolve);
+      }),
+    );
+  }
+
   #startProcess(name: string): SimulatedProcess {
     return new SimulatedProcess(this.environment, new Machine(this.environment, name), name);
   }

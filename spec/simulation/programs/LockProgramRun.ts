@@ -1,0 +1,253 @@
+/** Runs one program of `lockPrograms.ts` beside a rival, and checks what the manual promises to it. */
+import { campaign, isLockError, type Lease, type Locker, oncePer, RedisLock, singleFlight } from '../../../lib';
+import { sleep } from '../../../lib/runtime/sleep';
+import { type Holder, Holders } from './Holders';
+import { CONTENDED_KEY, type Hold, type LockProgram, type Step, TTL_MS } from './lockPrograms';
+import { ROUND_TRIP_MS, World } from './World';
+
+const TIMEOUT_MS = 600;
+const PERMITS = 2;
+const OWN_ERROR = new Error('An error of the program');
+const ORDINARY_CODES = ['LOCK_TIMEOUT', 'LOCK_LOST', 'NOT_HELD', 'DEADLOCK', 'CLOSED', 'NOT_OPENED'] as const;
+const KEYS = {
+  mutex: [CONTENDED_KEY],
+  read: [CONTENDED_KEY],
+  'other key': ['b'],
+  'both keys': [CONTENDED_KEY, 'b'],
+  permit: ['permits'],
+} as const;
+
+/** What the code under a lock has at hand. Leaders, flights and callers of `acquireLock` get no lease. */
+interface Scope {
+  readonly holder?: Holder;
+  readonly lease?: Lease;
+}
+
+export class LockProgramRun {
+  readonly #violations: string[] = [];
+  readonly #check = (isTrue: boolean, promise: string): void => void (isTrue || this.#violations.push(promise));
+  readonly #world: World;
+  readonly #holders: Holders;
+  readonly #lock = new RedisLock();
+  readonly #flight = singleFlight(this.#lock, { ttl: TTL_MS, timeout: TIMEOUT_MS });
+  #pendingCount = 0;
+  #loggedLines = 0;
+  readonly #lifecycleCalls: ('open' | 'close')[] = [];
+  /** Set while the call of `close` that has found the lock open is on the stack. */
+  #promiseDrain: ((drainMs: number) => void) | null = null;
+  /** The keys that `keepFor` or a hand-over may leave on the masters. */
+  readonly #leftKeys = new Set<string>();
+
+  constructor(private readonly program: LockProgram) {
+    this.#world = new World(program.masters);
+    this.#holders = new Holders(this.#world, this.#check);
+  }
+
+  /** @returns the promises that the library has broken */
+  run(): readonly string[] {
+    const world = this.#world;
+    const { opensFirst, main, handler } = this.program;
+    const stopRival = this.#startRival();
+    world.start(world.application, () => {
+      this.#configure();
+      void this.#runSteps(opensFirst ? [{ do: 'open' }, ...main] : main, {});
+      void this.#runSteps([{ do: 'sleep', ms: handler.afterMs }, ...handler.steps], {});
+    });
+    world.advance(0);
+    if (!world.advanceUntil(() => this.#pendingCount === 0)) return ['every call settles'];
+    this.#loggedLines = Infinity;
+    world.run(world.rival, stopRival);
+    if (this.#lifecycleCalls.at(-1) !== 'close') {
+      const works = world.run(world.application, () =>
+        this.#lock
+          .mutex('free')
+          .acquire()
+          .then(Boolean, () => false),
+      );
+      this.#check(works, 'open leaves a lock that works');
+      world.run(world.application, () => this.#lock.close());
+    }
+    this.#checkThatNothingIsLeft();
+    return this.#violations;
+  }
+
+  #configure(): void {
+    const { line, steps } = this.program.logger;
+    const log = (): void => void (this.#loggedLines++ === line && this.#runSteps(steps, {}));
+    // Only a Pip.Services logger also gets the lines about each lock. The unknown option gives it one during `open`.
+    const methods = ['log', 'fatal', 'error', 'warn', 'info', 'debug', 'trace', 'getLevel', 'setLevel'];
+    const logger = Object.fromEntries(methods.map((method) => [method, log]));
+    const options: object = { logger, ttl: TTL_MS, colour: 'red' };
+    this.#lock.configure({ connections: this.#world.connections, options });
+  }
+
+  #startRival(): () => Promise<void> {
+    const world = this.#world;
+    const lock = new RedisLock({ connections: world.connections });
+    const stop = new AbortController();
+    const compete = async (): Promise<never> => {
+      for (;;) {
+        await sleep(TTL_MS / 4, stop.signal);
+        await lock.mutex(CONTENDED_KEY, { timeout: Infinity }).withLock(() => this.#holders.asRival(() => sleep(50)));
+      }
+    };
+    world.run(world.rival, () => lock.open());
+    world.start(world.rival, () => compete().catch(() => this.#check(stop.signal.aborted, 'the rival is undisturbed')));
+    return () => (stop.abort(), lock.close({ drain: TTL_MS }));
+  }
+
+  #checkThatNothingIsLeft(): void {
+    const { environment, network, application, servers } = this.#world;
+    // A lease ends slightly before its key does, and a socket closes one round trip after `close`.
+    this.#world.advance(5 * ROUND_TRIP_MS);
+    this.#check(!servers.some((server) => network.isConnected(application, server)), 'close leaves no socket');
+    for (const key of [...KEYS['both keys'], 'free'].filter((each) => !this.#leftKeys.has(each)))
+      this.#check(
+        servers.every(({ keyspace }) => keyspace.get(key) === null),
+        'close leaves no lock',
+      );
+    environment.runUntil(environment.nowMs + 60_000, (isInProcess) =>
+      this.#check(!isInProcess, 'close leaves no timer'),
+    );
+  }
+
+  /** Like a real program, it goes on after the errors that the manual tells it to expect. */
+  async #runSteps(steps: readonly Step[], scope: Scope): Promise<'returned' | 'threw'> {
+    this.#pendingCount += 1;
+    const throwsAt = steps.findIndex((step) => step.do === 'throw');
+    for (const step of throwsAt < 0 ? steps : steps.slice(0, throwsAt)) {
+      try {
+        const result = this.#runStep(step, scope);
+        if (result !== undefined) await result;
+      } catch (error) {
+        // A grant that a blocked process reads after its TTL counts as no vote.
+        const isDueToBlock = isLockError(error, 'NO_QUORUM') && this.#world.application.stalledMs > 0;
+        const isExpected = error === OWN_ERROR || isLockError(error, ...ORDINARY_CODES) || isDueToBlock;
+        this.#check(isExpected, `${step.do} does not throw ${String(error)}`);
+      }
+    }
+    this.#pendingCount -= 1;
+    return throwsAt < 0 ? 'returned' : 'threw';
+  }
+
+  #runStep(step: Step, scope: Scope): Promise<unknown> | undefined {
+    this.#check(this.#lifecycleCalls.at(-1) !== 'close' || !this.#lock.isOpen(), 'isOpen is false after close');
+    switch (step.do) {
+      case 'without await':
+        return void this.#runSteps([step.step], scope);
+      case 'hold':
+        return this.#hold(step, scope);
+      case 'sleep':
+        return sleep(step.ms).then(() => this.#holders.checkExclusion());
+      case 'block':
+        return this.#world.block(step.ms);
+      case 'extend':
+        return scope.lease?.extend(step.ms);
+      case 'release':
+        return this.#giveUp(scope, step.ms > 0)?.release({ keepFor: step.ms });
+      case 'handOver': {
+        const handedOver = this.#giveUp(scope, true)?.handOver();
+        return handedOver && this.#lock.adoptLease(handedOver).then((adopted) => adopted.release());
+      }
+      case 'open':
+        return this.#expectState('open', () => this.#lock.open());
+      case 'close':
+        return this.#close(step.ms, scope);
+      case 'getStatus':
+        return void this.#lock.getStatus();
+      case 'throw':
+        throw OWN_ERROR;
+    }
+  }
+
+  #giveUp({ holder, lease }: Scope, leavesKeys: boolean): Lease | undefined {
+    if (holder === undefined || lease === undefined) return undefined;
+    if (leavesKeys) for (const key of lease.keys) this.#leftKeys.add(key);
+    this.#holders.end(holder);
+    return lease;
+  }
+
+  #close(drain: number, { holder }: Scope): Promise<void> {
+    const promiseDrain = this.#holders.beginClose();
+    const outer = this.#promiseDrain;
+    const isFirst = outer === null && this.#lock.isOpen();
+    if (isFirst) this.#promiseDrain = promiseDrain;
+    // A leader hears of `close` before any lock is released, so its listener can still ask for a drain.
+    if (isFirst || holder?.isLeader === true) this.#promiseDrain?.(drain);
+    const closed = this.#expectState('close', () => this.#lock.close({ drain }));
+    this.#promiseDrain = outer;
+    return closed;
+  }
+
+  async #expectState(name: 'open' | 'close', call: () => Promise<void>): Promise<void> {
+    const count = this.#lifecycleCalls.push(name);
+    await call().finally(() => {
+      const isOverruled = this.#lifecycleCalls.slice(count).some((later) => later !== name);
+      this.#check(isOverruled || this.#lock.isOpen() === (name === 'open'), `${name} takes effect`);
+    });
+  }
+
+  #lockerFor({ kind, options, nesting }: Hold, { lease }: Scope): Locker {
+    const within = nesting === 'within' ? lease : undefined;
+    const common = { timeout: TIMEOUT_MS, autoRenew: true, within, ...options };
+    if (kind === 'permit') return this.#lock.semaphore(KEYS.permit[0], PERMITS, common);
+    const all = { ...common, reentrant: nesting === 'reentrant' };
+    return kind === 'read' ? this.#lock.readWriteLock(CONTENDED_KEY, all).read : this.#lock.mutex(KEYS[kind], all);
+  }
+
+  async #hold(hold: Hold, scope: Scope): Promise<unknown> {
+    const locker = this.#lockerFor(hold, scope);
+    const underLease = (lease: Lease): Promise<Holder> => this.#runBody(hold, lease, lease);
+    switch (hold.call) {
+      case 'withLock':
+      case 'oncePer': {
+        const holder = await (hold.call === 'oncePer'
+          ? oncePer(locker, TTL_MS, underLease)
+          : locker.withLock(underLease));
+        return this.#check(
+          holder === null || this.#holders.hasKeptItsLock(holder),
+          'a callback that succeeds had its lock',
+        );
+      }
+      case 'acquire':
+      case 'tryAcquire': {
+        const lease = await locker[hold.call]();
+        return lease && (await underLease(lease).finally(() => lease.release()));
+      }
+      case 'acquireLock':
+        // Nothing tells this caller whether it still has its lock, so it is not judged.
+        await this.#lock.acquireLock(null, CONTENDED_KEY, TTL_MS, TIMEOUT_MS);
+        await this.#runSteps(hold.body, {});
+        return await this.#lock.releaseLock(null, CONTENDED_KEY);
+      case 'campaign': {
+        const stop = new AbortController();
+        const timer = setTimeout(() => stop.abort(), TTL_MS);
+        const lead = (leadership: Pick<Lease, 'signal'>): Promise<unknown> => this.#runBody(hold, leadership);
+        return await campaign(locker, lead, stop.signal).finally(() => clearTimeout(timer));
+      }
+      case 'singleFlight':
+        return await this.#flight('value', { get: () => null, compute: (signal) => this.#runBody(hold, { signal }) });
+    }
+  }
+
+  async #runBody(hold: Hold, source: Pick<Lease, 'signal'>, lease?: Lease): Promise<Holder> {
+    const { call, kind, options, nesting, body, onAbort } = hold;
+    const holder: Holder = {
+      keys: KEYS[kind],
+      isReader: kind === 'read',
+      maxHolders: kind === 'permit' ? PERMITS : 1,
+      ...(call === 'singleFlight' && { keys: ['flight'], isReader: false, maxHolders: 1 }),
+      mayBeNested: nesting !== 'none',
+      isRenewed: options.autoRenew !== false && options.maxHold === undefined,
+      isLeader: call === 'campaign',
+      isHeld: () => lease?.isValid() ?? !source.signal.aborted,
+    };
+    const scope = { holder, ...(lease && { lease }) };
+    this.#holders.begin(holder);
+    if (onAbort.length > 0) source.signal.addEventListener('abort', () => void this.#runSteps(onAbort, scope));
+    const ending = await this.#runSteps(body, scope);
+    this.#holders.end(holder);
+    if (ending === 'threw') throw OWN_ERROR;
+    return holder;
+  }
+}

@@ -1,0 +1,37 @@
+/** For a longer search, set PROGRAMS to the number of programs, and SEED to the first seed. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'chai';
+import { KNOWN_DIFFERENCES } from './knownDifferences';
+import { useWorker } from './useWorker';
+
+const FIRST_SEED = Number(process.env['SEED'] ?? 1);
+
+/** A worker frees some memory only between its tasks, and each test has to end within Mocha's timeout. */
+const PROGRAMS_PER_SEED = 250;
+
+describe('Random programs', () => {
+  const runTask = useWorker();
+
+  it('may differ from redlock only as a row of the manual says', () => {
+    const page = readFileSync(join(__dirname, '../../../docs/migrating.md'), 'utf8');
+
+    for (const { row } of KNOWN_DIFFERENCES) expect(page).to.include(`\n| ${row}`);
+  });
+
+  for (const [task, defaultCount, title] of [
+    ['searchLockPrograms', 250, 'for RedisLock get what the manual promises'],
+    ['searchDropInPrograms', 80, 'for the drop-in class run as they do on redlock'],
+  ] as const) {
+    const total = Number(process.env['PROGRAMS'] ?? defaultCount);
+    for (let left = total, seed = FIRST_SEED; left > 0; left -= PROGRAMS_PER_SEED, seed += 1) {
+      it(`${title} (seed ${seed})`, async () => {
+        const count = Math.min(left, PROGRAMS_PER_SEED);
+        const result = await runTask(task, { seed, count });
+
+        if (result.failure !== '') expect.fail(result.failure);
+        expect(result.count).to.equal(count);
+      });
+    }
+  }
+});
