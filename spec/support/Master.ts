@@ -48,10 +48,10 @@ export function settingsOf(args: readonly string[]): ReadonlyMap<string, string>
 }
 
 /** The URI of a master on this machine. */
-export function uriOf(port: number, password?: string): string {
+export function uriOf(port: number, password?: string, host = '127.0.0.1'): string {
   return password === undefined
-    ? `redis://127.0.0.1:${port}`
-    : `redis://:${encodeURIComponent(password)}@127.0.0.1:${port}`;
+    ? `redis://${host}:${port}`
+    : `redis://:${encodeURIComponent(password)}@${host}:${port}`;
 }
 
 interface Address {

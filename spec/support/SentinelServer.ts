@@ -1,8 +1,5 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { RedisServer } from './RedisServer';
-import { serverBinary } from './masterSource';
+import { changeSettings, sentinelConfig } from './sentinelFiles';
 
 /** A master that a Sentinel watches. */
 export interface MonitoredMaster {
@@ -14,23 +11,14 @@ export interface MonitoredMaster {
   readonly password?: string;
 }
 
-/** A Sentinel in its own process. */
+/** A Sentinel in its own process, which monitors each group with the settings of examples/redis/sentinel.conf. */
 export class SentinelServer {
-  private constructor(
-    private readonly folder: string,
-    private readonly server: RedisServer,
-  ) {}
+  private constructor(private readonly server: RedisServer) {}
 
   /** @param lines additional lines of its configuration */
   static async start(groups: readonly MonitoredMaster[], lines: readonly string[] = []): Promise<SentinelServer> {
-    const folder = mkdtempSync(join(tmpdir(), 'sentinel-'));
-    // A Sentinel needs a writable configuration file and rejects most master arguments, so a wrapper script passes on
-    // only the port.
-    const [config, binary] = [join(folder, 'sentinel.conf'), join(folder, 'sentinel')];
-    writeFileSync(config, ['bind 127.0.0.1', ...groups.flatMap(settingsFor), ...lines, ''].join('\n'));
-    const exec = `exec "${await serverBinary()}" "${config}" --port "$2" --sentinel`;
-    writeFileSync(binary, `#!/bin/sh\n${exec}\n`, { mode: 0o755 });
-    return new SentinelServer(folder, await RedisServer.start({ binary }));
+    const config = [...groups.flatMap(settingsFor), ...lines, ''].join('\n');
+    return new SentinelServer(await RedisServer.start({ config, args: ['--sentinel'] }));
   }
 
   get port(): number {
@@ -59,18 +47,20 @@ export class SentinelServer {
     return this.server.start();
   }
 
-  async stop(): Promise<void> {
-    await this.server.stop();
-    rmSync(this.folder, { recursive: true, force: true });
+  stop(): Promise<void> {
+    return this.server.stop();
   }
 }
 
-/** Settings for a fast failover, and a short pause after a failed one. */
+/** The file's lines for one group, changed for a fast failover, and a short pause after a failed one. */
 function settingsFor({ name, port, quorum, password }: MonitoredMaster): readonly string[] {
-  return [
-    `sentinel monitor ${name} 127.0.0.1 ${port} ${quorum}`,
-    `sentinel down-after-milliseconds ${name} 500`,
-    `sentinel failover-timeout ${name} 3000`,
-    ...(password === undefined ? [] : [`sentinel auth-pass ${name} ${password}`]),
-  ];
+  const host = '127.0.0.1';
+  const config = changeSettings(sentinelConfig(host, { host, port }), {
+    [`sentinel monitor locks ${host} ${port}`]: quorum,
+    'sentinel auth-pass locks': password ?? null,
+    'sentinel down-after-milliseconds locks': 500,
+    'sentinel failover-timeout locks': 3000,
+  });
+  const lines = config.split('\n').filter((line) => line.startsWith('sentinel '));
+  return lines.map((line) => line.replace(' locks ', ` ${name} `));
 }

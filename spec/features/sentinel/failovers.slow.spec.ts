@@ -3,16 +3,16 @@ import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
 import { GENEROUS_TIMEOUTS, useLocks } from '../../support/locks';
 import { admissionOf, incarnationOf, guardStateOf } from '../../support/guardRecords';
-import { RedisServer } from '../../support/RedisServer';
+import type { RedisServer } from '../../support/RedisServer';
 import { replicate } from '../../support/replicate';
 import { SentinelServer } from '../../support/SentinelServer';
 import { PATIENT_MS, limitToBeat, until } from '../../support/until';
+import { startGroupServer } from './startGroupServer';
 
 const TTL_MS = 8_000;
 /** Longer than the test timeout, so a master that votes cannot have waited for it. */
 const LONG_GUARD_MS = 600_000;
 const NAMES = ['orders-a', 'orders-b', 'orders-c'] as const;
-const ARGS = ['--repl-diskless-sync-delay', '0', '--min-replicas-max-lag', '10'];
 
 describe('After a Sentinel failover', function () {
   this.timeout(300_000);
@@ -52,7 +52,7 @@ describe('After a Sentinel failover', function () {
   });
 
   async function startGroup(replicas: number): Promise<readonly RedisServer[]> {
-    const servers = await Promise.all(Array.from({ length: 1 + replicas }, () => RedisServer.start({ args: ARGS })));
+    const servers = await Promise.all(Array.from({ length: 1 + replicas }, () => startGroupServer()));
     for (const replica of servers.slice(1)) await replicate(servers[0] as RedisServer, replica);
     return servers;
   }

@@ -8,12 +8,12 @@ import { replicate } from '../../support/replicate';
 import { SentinelServer } from '../../support/SentinelServer';
 import { useSlowRecoveries } from '../../support/slowRecoveries';
 import { until } from '../../support/until';
+import { startGroupServer } from './startGroupServer';
 
 /** The TTL of every lock, and also the restart guard. */
 const TTL = 6000;
 const FAILOVER_MS = 60_000;
 const GROUPS = ['orders-a', 'orders-b', 'orders-c'] as const;
-const ARGS = ['--repl-diskless-sync-delay', '0', '--min-replicas-max-lag', '10'];
 
 /** The servers of one group: its initial master and its replica. */
 interface Group {
@@ -46,7 +46,7 @@ describe('Masters behind Sentinels', function () {
   });
 
   async function startGroup(name: string): Promise<Group> {
-    const [master, replica] = await Promise.all([RedisServer.start({ args: ARGS }), RedisServer.start({ args: ARGS })]);
+    const [master, replica] = await Promise.all([startGroupServer(), startGroupServer()]);
     await replicate(master, replica);
     return { name, servers: [master, replica] };
   }

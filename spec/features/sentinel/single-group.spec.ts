@@ -1,16 +1,16 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
 import { useLocks } from '../../support/locks';
-import { RedisServer } from '../../support/RedisServer';
+import type { RedisServer } from '../../support/RedisServer';
 import { replicate } from '../../support/replicate';
 import { SentinelServer } from '../../support/SentinelServer';
 import { PATIENT_MS, until } from '../../support/until';
+import { startGroupServer } from './startGroupServer';
 
 /** Longer than any test, so that no key is freed by its expiry. */
 const TTL = 600_000;
 const FAILOVER_MS = 30_000;
 const NAME = 'orders';
-const ARGS = ['--repl-diskless-sync-delay', '0'];
 /** The specs use the default user, and the lock uses this one. */
 const USER = { sentinel_username: 'app', sentinel_password: 'secret' };
 const POLL_ONLY = '+sentinel|get-master-addr-by-name +sentinel|master';
@@ -23,7 +23,7 @@ describe('A single Sentinel group', function () {
   const sentinels: SentinelServer[] = [];
 
   beforeEach(async () => {
-    [master, replica] = await Promise.all([RedisServer.start({ args: ARGS }), RedisServer.start({ args: ARGS })]);
+    [master, replica] = await Promise.all([startGroupServer(), startGroupServer()]);
     await replicate(master, replica);
   });
   afterEach(async () => {

@@ -8,15 +8,15 @@ import { TopologyWatcher } from '../../../lib/master/topology/TopologyWatcher';
 import { type Ended, useCommand } from '../../support/command';
 import { endpointAt } from '../../support/endpointAt';
 import { GENEROUS_TIMEOUTS, LONG, useLocks } from '../../support/locks';
-import { RedisServer } from '../../support/RedisServer';
+import type { RedisServer } from '../../support/RedisServer';
 import { removeFolder } from '../../support/removeFolder';
 import { replicate } from '../../support/replicate';
 import { SentinelServer } from '../../support/SentinelServer';
 import { TcpProxy } from '../../support/TcpProxy';
 import { PATIENT_MS, until } from '../../support/until';
+import { startGroupServer } from './startGroupServer';
 
 const NAME = 'orders';
-const ARGS = ['--repl-diskless-sync-delay', '0'];
 
 describe('redlock status --all with a Sentinel group among three masters', () => {
   const locks = useLocks();
@@ -42,8 +42,7 @@ describe('redlock status --all with a Sentinel group among three masters', () =>
   before(() => (folder = mkdtempSync(join(tmpdir(), 'status-'))));
   after(() => removeFolder(folder));
   before(async () => {
-    const startServer = (): Promise<RedisServer> => RedisServer.start({ args: ARGS });
-    servers = await Promise.all([startServer(), startServer(), startServer(), startServer()]);
+    servers = await Promise.all([startGroupServer(), startGroupServer(), startGroupServer(), startGroupServer()]);
     await replicate(servers[0], servers[1]);
     // A server that a busy machine delays must not count as dead, and a failover must not end by itself.
     const patience = ['down-after-milliseconds', 'failover-timeout'].map((name) => `sentinel ${name} ${NAME} 600000`);
