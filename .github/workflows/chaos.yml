@@ -24,8 +24,17 @@ jobs:
       - run: npm ci
       - run: npm run chaos -- --overload 60 --seed 1
 
-  # A quorum is reachable throughout this scenario, so no lease may be lost. With random packet loss, that would be chance.
   network:
+    strategy:
+      fail-fast: false
+      matrix:
+        scenario:
+          # A quorum is reachable throughout, so no lease may be lost. With random packet loss, that would be chance.
+          - one-by-one
+          # These fail unless a lock has one holder with the manual's remedy, and two without it.
+          - sentinel-cut
+          - sentinel-zone
+          - cluster-cut
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
@@ -38,11 +47,11 @@ jobs:
       - run: npm ci
       - run: npm run extras
       # Network namespaces need root, and sudo would otherwise replace the PATH that leads to this version of Node.js.
-      - run: sudo env "PATH=$PATH" npm run chaos:network -- one-by-one --logs "$RUNNER_TEMP/logs"
+      - run: sudo env "PATH=$PATH" npm run chaos:network -- ${{ matrix.scenario }} --logs "$RUNNER_TEMP/logs"
       - if: failure()
         run: sudo chown -R "$USER" "$RUNNER_TEMP/logs"
       - if: failure()
         uses: actions/upload-artifact@v7
         with:
-          name: network-logs
+          name: network-logs-${{ matrix.scenario }}
           path: ${{ runner.temp }}/logs

@@ -1,6 +1,5 @@
 /** Runs one scenario. network.ts starts this program as the first process of private namespaces. */
 import { once } from 'node:events';
-import { readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sendCommand } from '../../support/MasterConnection';
@@ -11,10 +10,11 @@ import { Bridge } from './Bridge';
 import type { ClientJob } from './client';
 import { clientLog, faultLog, type Period } from './history';
 import type { Host } from './Host';
+import { serveIsolated } from './isolation';
 import { client, CLIENTS, master } from './rules';
 import { NO_FAULT, SCENARIOS, type Scenario, type ScenarioName, type Step } from './scenarios';
 
-/** The parameters of this program, passed as JSON in its only argument. */
+/** The parameters of this program. */
 export interface Run {
   readonly scenario: ScenarioName;
   /** The folder for all logs. */
@@ -23,8 +23,6 @@ export interface Run {
   readonly clientProgram: string;
   /** The path of redis-server. It may have to be downloaded, which is impossible inside the namespaces. */
   readonly server: string;
-  /** The network namespace of the parent process. */
-  readonly outerNetwork: string;
 }
 
 interface Hosts {
@@ -36,9 +34,6 @@ interface Hosts {
 const REDIS_PORT = 6379;
 
 async function main(run: Run): Promise<void> {
-  if (process.pid !== 1 || readlinkSync('/proc/self/ns/net') === run.outerNetwork) {
-    throw new Error('This program changes the network, and must be started by "npm run chaos:network".');
-  }
   const scenario: Scenario = SCENARIOS[run.scenario];
   const hosts = createHosts(scenario, run.folder);
   await Promise.all(hosts.masters.map((host) => startMaster(host, run)));
@@ -102,11 +97,4 @@ async function perform(step: Step, { bridge, masters, clients }: Hosts, run: Run
   }
 }
 
-// When this process exits, the kernel ends all others in its namespace.
-main(JSON.parse(process.argv[2] ?? '') as Run).then(
-  () => process.exit(0),
-  (error: unknown) => {
-    console.error(error);
-    process.exit(1);
-  },
-);
+serveIsolated(main);

@@ -3,11 +3,9 @@
  * packets. See `--help`.
  *
  * scenarios.ts describes the faults, isolated.ts injects them in private namespaces, client.ts is the workload, and
- * measure.ts evaluates what the clients have logged.
+ * measure.ts evaluates what the clients have logged. The scenarios in partitions/ test the manual's remedies instead.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readlinkSync } from 'node:fs';
+import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { serverBinary } from '../../support/masterSource';
@@ -16,20 +14,14 @@ import { removeFolder } from '../../support/removeFolder';
 import { bundle } from '../../support/typescript';
 import { readHistory } from './history';
 import type { Run } from './isolated';
+import { runIsolated } from './isolation';
 import { measure, violationsOf } from './measure';
 import { HELP, parseCommand, type NetworkOptions } from './options';
+import { checkRemedy } from './partitions/checkRemedy';
+import { isPartitionName } from './partitions/partitions';
 import { describe } from './report';
 import { findUnmetRequirement, thisMachine } from './requirements';
-import { SCENARIOS } from './scenarios';
-
-/** The longest scenario takes three minutes. */
-const TIME_LIMIT_MS = 600_000;
-
-/**
- * In these namespaces, a run cannot affect the machine's network or another run. The kernel removes its interfaces,
- * rules and processes when the first process ends, even if that process is killed.
- */
-const UNSHARE_ARGS = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
+import { SCENARIOS, type ScenarioName } from './scenarios';
 
 async function main(): Promise<number> {
   const command = parseCommand(process.argv.slice(2));
@@ -41,27 +33,24 @@ async function main(): Promise<number> {
     console.error(`${command.reason}; --help shows the options`);
     return 2;
   }
-  const unmet = findUnmetRequirement(thisMachine(), SCENARIOS[command.options.scenario]);
+  const { scenario } = command.options;
+  const unmet = findUnmetRequirement(thisMachine(), isPartitionName(scenario) ? null : SCENARIOS[scenario]);
   if (unmet !== null) {
     console.error(unmet);
     return 2;
   }
-  return compare(command.options);
+  return runWithLogs(command.options);
 }
 
-async function compare({ scenario, logs }: NetworkOptions): Promise<number> {
+async function runWithLogs({ scenario, logs }: NetworkOptions): Promise<number> {
   const parent = resolve(logs ?? tmpdir());
   mkdirSync(parent, { recursive: true });
   const folder = mkdtempSync(join(parent, `network-${scenario}-`));
   const keepLogs = onProcessExit(() => removeFolder(folder));
-  const hasFinished = await runIsolated({
-    scenario,
-    folder,
-    clientProgram: bundle(join(__dirname, 'client.ts')),
-    server: await serverBinary(),
-    outerNetwork: readlinkSync('/proc/self/ns/net'),
-  });
-  const isClean = hasFinished && evaluate(folder);
+  const server = await serverBinary();
+  const isClean = isPartitionName(scenario)
+    ? await checkRemedy(scenario, folder, server)
+    : await compare(scenario, folder, server);
   if (!isClean || logs !== null) {
     keepLogs();
     console.log(`The logs of the clients and the masters are in ${folder}`);
@@ -69,23 +58,10 @@ async function compare({ scenario, logs }: NetworkOptions): Promise<number> {
   return isClean ? 0 : 1;
 }
 
-/** @returns whether the scenario ran to its end */
-async function runIsolated(run: Run): Promise<boolean> {
-  const program = [process.execPath, bundle(join(__dirname, 'isolated.ts')), JSON.stringify(run)];
-  const child = spawn('unshare', [...UNSHARE_ARGS, ...program], {
-    stdio: ['ignore', 'inherit', 'inherit'],
-    timeout: TIME_LIMIT_MS,
-    killSignal: 'SIGKILL',
-  });
-  onProcessExit(() => child.kill('SIGKILL'));
-  await once(child, 'exit');
-  if (child.killed) console.error(`The scenario did not finish within ${TIME_LIMIT_MS / 1000} s.`);
-  else if (child.exitCode !== 0) console.error('The scenario could not be run.');
-  return child.exitCode === 0;
-}
-
-/** Prints the results, and returns whether this library had no violation. */
-function evaluate(folder: string): boolean {
+/** Runs the scenario, prints the results, and returns whether this library had no violation. */
+async function compare(scenario: ScenarioName, folder: string, server: string): Promise<boolean> {
+  const run: Run = { scenario, folder, server, clientProgram: bundle(join(__dirname, 'client.ts')) };
+  if (!(await runIsolated([bundle(join(__dirname, 'isolated.ts'))], run))) return false;
   const results = measure(readHistory(folder));
   console.log(`\n${describe(results)}`);
   return violationsOf(results).length === 0;

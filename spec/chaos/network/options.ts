@@ -1,10 +1,11 @@
 /** The command-line options of `npm run chaos:network`. */
 import { parseArgs } from 'node:util';
 import { firstSentence } from '../options';
+import { isPartitionName, PARTITIONS, type PartitionName } from './partitions/partitions';
 import { SCENARIOS, type ScenarioName } from './scenarios';
 
 export interface NetworkOptions {
-  readonly scenario: ScenarioName;
+  readonly scenario: ScenarioName | PartitionName;
   /** The folder in which the logs are kept. With null, they are kept only if the run fails. */
   readonly logs: string | null;
 }
@@ -15,7 +16,10 @@ export type Command =
   | { readonly kind: 'help' }
   | { readonly kind: 'invalid'; readonly reason: string };
 
-const SUMMARIES = Object.entries(SCENARIOS).map(([name, { summary }]) => `  ${name.padEnd(15)}${summary}`);
+const summariesOf = (scenarios: Readonly<Record<string, { readonly summary: string }>>): string =>
+  Object.entries(scenarios)
+    .map(([name, { summary }]) => `  ${name.padEnd(15)}${summary}`)
+    .join('\n');
 
 export const HELP = `Usage: npm run chaos:network -- <scenario> [--logs <folder>]
 
@@ -26,13 +30,17 @@ kernel's TCP stack reacts as it would in production. A run takes one to three mi
 It needs Linux, root, Redis or Valkey, iproute2 and nftables. distant-loss also needs vde-switch and vde-wirefilter.
 
 Scenarios:
-${SUMMARIES.join('\n')}
+${summariesOf(SCENARIOS)}
+
+These scenarios run only this library, with one client on each side of a partition. Each runs twice, and requires that a
+lock has one holder with the manual's remedy, and two without it:
+${summariesOf(PARTITIONS)}
 
 Options:
   --logs <folder>  keep the logs in this folder (default: keep them only if the run fails)
   --help           print this help
 
-Exit code: 0 if this library had no violation, 1 otherwise, 2 for invalid options or an unsuitable machine.
+Exit code: 0 if this library behaved as required, 1 otherwise, 2 for invalid options or an unsuitable machine.
 `;
 
 export function parseCommand(args: readonly string[]): Command {
@@ -45,7 +53,7 @@ export function parseCommand(args: readonly string[]): Command {
     if (values.help) return { kind: 'help' };
     const [scenario, ...more] = positionals;
     if (scenario === undefined || more.length > 0) throw new Error('Name one scenario');
-    if (!isScenarioName(scenario)) throw new Error(`There is no scenario "${scenario}"`);
+    if (!isScenarioName(scenario) && !isPartitionName(scenario)) throw new Error(`There is no scenario "${scenario}"`);
     return { kind: 'run', options: { scenario, logs: values.logs ?? null } };
   } catch (error) {
     return { kind: 'invalid', reason: firstSentence(error as Error) };

@@ -18,15 +18,19 @@ const PROGRAMS = {
 };
 const DELAY_PROGRAMS = { vde_switch: 'vde-switch', wirefilter: 'vde-wirefilter' };
 
-/** Why the machine cannot run the scenario, or null if it can. */
-export function findUnmetRequirement(machine: Machine, { roundTripMs }: Scenario): string | null {
+/**
+ * Why the machine cannot run the scenario, or null if it can.
+ *
+ * @param scenario null for a partition, which adds no delay
+ */
+export function findUnmetRequirement(machine: Machine, scenario: Scenario | null): string | null {
   if (machine.platform !== 'linux') {
     return `chaos:network needs Linux, because it uses network namespaces and nftables. "npm run chaos" runs on ${machine.platform}.`;
   }
   if (!machine.isRoot) {
     return 'chaos:network needs root, because it creates network namespaces. "npm run chaos" runs without root.';
   }
-  const needed = Object.entries({ ...PROGRAMS, ...(roundTripMs === undefined ? {} : DELAY_PROGRAMS) });
+  const needed = Object.entries({ ...PROGRAMS, ...(scenario?.roundTripMs === undefined ? {} : DELAY_PROGRAMS) });
   const missing = needed.filter(([program]) => !machine.has(program));
   if (missing.length > 0) {
     const programs = missing.map(([program]) => program).join(', ');

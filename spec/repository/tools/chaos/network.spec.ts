@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { THIS_LIBRARY, type ClientEvent, type Hold, type Period } from '../../../chaos/network/history';
 import { measure, violationsOf, type Score } from '../../../chaos/network/measure';
 import { parseCommand } from '../../../chaos/network/options';
+import { findFailure, type Outcome } from '../../../chaos/network/partitions/verdict';
 import { describe as describeResults } from '../../../chaos/network/report';
 import { findUnmetRequirement, type Machine } from '../../../chaos/network/requirements';
 import { SCENARIOS } from '../../../chaos/network/scenarios';
@@ -86,6 +87,22 @@ describe('The measurement of a network run', () => {
   });
 });
 
+describe('The verdict on a partition', () => {
+  const safe: Outcome = { holders: 1, lastOldGrantMs: 2000, newGrantMs: 7000 };
+
+  it('requires one holder with the remedy, and that the old side has stopped before the new one grants', () => {
+    expect(findFailure('remedy', safe)).to.equal(null);
+    expect(findFailure('remedy', { ...safe, holders: 2 })).to.include('2 holders');
+    expect(findFailure('remedy', { ...safe, holders: 0 })).to.include('0 holders');
+    expect(findFailure('remedy', { ...safe, lastOldGrantMs: 7001 })).to.include('Both sides');
+  });
+
+  it('requires two holders in the control', () => {
+    expect(findFailure('control', { ...safe, holders: 2 })).to.equal(null);
+    expect(findFailure('control', safe)).to.include('control');
+  });
+});
+
 describe('The options of a network run', () => {
   it('name one scenario, and optionally a folder for the logs', () => {
     expect(parseCommand(['heavy-loss'])).to.deep.equal({
@@ -93,6 +110,7 @@ describe('The options of a network run', () => {
       options: { scenario: 'heavy-loss', logs: null },
     });
     expect(parseCommand(['two-cut', '--logs', 'a'])).to.have.nested.property('options.logs', 'a');
+    expect(parseCommand(['sentinel-cut'])).to.have.nested.property('options.scenario', 'sentinel-cut');
     expect(parseCommand(['--help'])).to.deep.equal({ kind: 'help' });
   });
 
