@@ -1,5 +1,8 @@
 /** Fills in the Sentinel setup of examples/redis, as the comments of its files tell a user to. */
-import { pageAt } from './pages';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+const readExample = (name: string): string => readFileSync(join(__dirname, '../../examples/redis', name), 'utf8');
 
 /** The files' name for their group, and their placeholders for the passwords, as settings of a connection. */
 export const EXAMPLE_GROUP = {
@@ -33,11 +36,11 @@ export function changeSettings(config: string, changes: Changes): string {
  */
 export function serverConfig(host: string, master: Address | null, dir = '.'): string {
   const replicaof = master && `${master.host} ${master.port}`;
-  return changeSettings(pageAt('examples/redis/server.conf').text, { bind: host, dir: `"${dir}"`, replicaof });
+  return changeSettings(readExample('server.conf'), { bind: host, dir: `"${dir}"`, replicaof });
 }
 
 /** The text of sentinel.conf, in which only addresses are changed. */
 export function sentinelConfig(host: string, master: Address): string {
-  const { text } = pageAt('examples/redis/sentinel.conf');
+  const text = readExample('sentinel.conf');
   return changeSettings(text, { bind: host }).replace('MASTER_ADDRESS 6379', `${master.host} ${master.port}`);
 }

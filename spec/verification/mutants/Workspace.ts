@@ -7,7 +7,7 @@ import { onProcessExit } from '../../support/onProcessExit';
 import { removeFolder } from '../../support/removeFolder';
 import { type Mutant, mutate, ROOT } from './Mutant';
 
-const COPIED = ['lib', 'spec', 'scripts', 'package.json', 'tsconfig.json', '.mocharc.json'];
+const COPIED = ['lib', 'spec', 'scripts', 'examples/redis', 'package.json', 'tsconfig.json', '.mocharc.json'];
 
 /** Mocha cannot interrupt a bug that loops without yielding. */
 const MAX_RUN_MS = 300_000;
