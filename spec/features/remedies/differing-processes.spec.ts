@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { RedisLockConfig } from '../../../lib';
+import type { ConfigSource } from '../../../lib/contract/ConfigParams';
 import { serverAt, useServers } from '../../support/admission';
 import { LONG, useLocks } from '../../support/locks';
 import { seededBy, useClusters, waitUntilReady } from '../cluster/setup';
@@ -11,7 +11,7 @@ describe('A holder excludes a process with the same configuration, but not one',
   const startCluster = useClusters();
   const at = (index: number, db = 0) => ({ connection: { uri: `${serverAt(servers, index).uri}/${db}` } });
 
-  async function expectOnlySameIsExcluded(same: RedisLockConfig, different: RedisLockConfig): Promise<void> {
+  async function expectOnlySameIsExcluded(same: ConfigSource, different: ConfigSource): Promise<void> {
     const [holder, twin, stranger] = [await locks.open(same), await locks.open(same), await locks.open(different)];
     await waitUntilReady(holder, twin, stranger);
     const lease = await holder.acquireLease(null, KEY, LONG);
