@@ -1,7 +1,9 @@
 import { expect } from 'chai';
+import { restore, spy } from 'sinon';
 import { campaign, type Lease, type RedisLock } from '../../../lib';
+import { Rounds } from '../../../lib/quorum/Rounds';
 import { gate } from '../../support/gate';
-import { existsOnNone, LONG, useLocks, useMasters } from '../../support/locks';
+import { LONG, useLocks, useMasters } from '../../support/locks';
 import { until } from '../../support/until';
 import { rejectionOf } from '../../support/waiting';
 
@@ -9,6 +11,7 @@ describe('A call from a listener or a logger', () => {
   const locks = useLocks();
   const masters = useMasters(1);
   const open = locks.opener(masters);
+  afterEach(() => restore());
 
   for (const [first, second] of [
     [LONG, 0],
@@ -52,6 +55,14 @@ describe('A call from a listener or a logger', () => {
     });
   }
 
+  it('cannot start a drain once close has released the locks', async () => {
+    const lock = await open();
+    const closed = Promise.all([lock.close(), lock.close({ drain: LONG })]);
+
+    expect(await rejectionOf(lock.releaseLock(null, 'key'))).to.include({ code: 'NOT_OPENED' });
+    await closed;
+  });
+
   it('starts no second opening by reading the status', async () => {
     const warnings: string[] = [];
     const warn = (text: string): unknown => [warnings.push(text), lock.getStatus()];
@@ -72,16 +83,17 @@ describe('A call from a listener or a logger', () => {
     expect(seen).to.eql([true]);
   });
 
-  it('leaves no lock behind if close follows it in the same tick', async () => {
+  it('sends no attempt if close follows it in the same tick, because nothing would release its grant', async () => {
     const lock = await open();
     const batch = gate();
     const holding = rejectionOf(lock.mutex('key').withLock(() => batch.passed));
     await until(() => lock.getStatus().held === 1, 'the lock is held');
+    const attempts = spy(Rounds.prototype, 'acquire');
     const [error] = await Promise.all([rejectionOf(lock.mutex('key').acquire()), lock.close()]);
     batch.open();
     await holding;
 
     expect(error).to.include({ code: 'CLOSED' });
-    expect(await existsOnNone(masters, 'key')).to.equal(true);
+    expect(attempts.callCount).to.equal(0);
   });
 });
