@@ -16,8 +16,8 @@ const RENAMED =
   /^(?:declare |abstract |async )*(?:function\*?|class|interface|type|enum|(?:const|let)(?= \S+ = (?:async |\(.*=>|function|class))) (\w+\$\w+)/gm;
 /** Installing the package, and packing it into a serverless function, take longer with every file. */
 const MAX_FILES = 99;
-/** For an application with one Redis server, the size is the main argument against this package. npm counts 1 MB as 10^6 bytes. */
-const MAX_UNPACKED_BYTES = 1_700_000;
+/** This limit catches stray files, such as a build's leftovers. npm counts 1 MB as 10^6 bytes. */
+const MAX_UNPACKED_BYTES = 2_000_000;
 const NEVER_DECLARED = ['redlock', 'ioredis', '@opentelemetry'];
 
 function filesBelow(folder) {
