@@ -25,6 +25,10 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
     'check:pip-services lets the real framework fill in this template',
   ],
   ['npm ci && npm run demo', 'the demo has specs of its own'],
+  [
+    'docker compose -f docker/docker-compose.dev.yml up -d --wait master-1 master-2 master-3',
+    'project/compose.spec.ts compares it with the file',
+  ],
   ['npm ci && npm test', '.ci/run runs it'],
   [
     'esbuild app.js --bundle --platform=node --format=esm --outfile=app.mjs \\',

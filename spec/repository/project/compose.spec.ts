@@ -3,6 +3,7 @@ import { expect } from 'chai';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
+import { blocksOf, README } from '../../support/pages';
 
 interface Service {
   readonly ports?: readonly string[];
@@ -26,6 +27,15 @@ describe('The Compose files', () => {
 
     expect(published).not.to.be.empty;
     for (const port of published) expect(port).to.match(/^127\.0\.0\.1:/);
+  });
+
+  it("start the masters of the README's first example with its command", () => {
+    const [, names = ''] =
+      /^docker compose -f docker\/docker-compose\.dev\.yml up .*--wait (.*)$/m.exec(README.text) ?? [];
+    const published = names.split(' ').map((name) => dev[name]?.ports?.[0]?.replace(/:6379$/, ''));
+    const example = blocksOf(README).find(({ language }) => language === 'ts');
+
+    expect(example?.text.match(/127\.0\.0\.1:\d+/g)).to.eql(published);
   });
 
   it('give each test master the variables that ComposeMaster sets for it', () => {
