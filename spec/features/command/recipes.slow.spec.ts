@@ -44,12 +44,22 @@ describe('The documented uses of the redlock command', function () {
     const programs = {
       redlock: `exec ${REDLOCK.join(' ')} "$@"`,
       'report.sh': 'echo done',
+      'dump.sh': 'echo data',
       'sync.sh': 'echo done',
       'deploy.sh': 'echo done',
     };
     for (const [name, text] of Object.entries(programs)) {
       writeFileSync(join(work.path, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
     }
+  });
+
+  it('keep the last backup on a host that skips, but only if the whole line is inside the job', async () => {
+    const [job = '', line] = /sh -c '(.*gzip.*)'/.exec(pageAt('docs/command.md').text) ?? [];
+    const backupAfter = async (command = ''): Promise<string> =>
+      (await run(`redlock run backup --skip --once-per 1h -- ${command}; gzip -dc backup.gz`).ended).output;
+
+    expect([await backupAfter(job), await backupAfter(job), await backupAfter(line)]).to.eql(['data\n', 'data\n', '']);
+    expect((await run('redlock run --help').ended).output).to.include(job);
   });
 
   const [, schedule = ''] = /^\S+ \* \* \* \* (.*)$/m.exec(blockWith('crontab')) ?? [];
