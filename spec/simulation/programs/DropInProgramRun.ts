@@ -99,7 +99,7 @@ async function describeVotes(attempts: readonly Promise<ExecutionStats>[]): Prom
 
 /**
  * After `quit`, the `using` of `redlock` repeats its extension in a busy loop until the lock expires. Virtual time
- * would stand still in that loop, so each failure has to take some.
+ * would not advance in that loop, so each failure has to take some.
  */
 function failSlowly(client: Redis): Redis {
   const send = client.evalsha.bind(client) as (...args: unknown[]) => Promise<unknown>;

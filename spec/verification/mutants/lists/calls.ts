@@ -5,8 +5,8 @@ export const CALL_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a second close returns while a holder is still working',
     file: 'lib/api/session/Lifecycle.ts',
-    text: "if (state.kind === 'closing') return state.closed;",
-    replacement: "if (state.kind === 'closing') return;",
+    text: 'return state.closed;',
+    replacement: 'return;',
     spec: 'spec/features/lifecycle/close-callbacks.spec.ts',
     title: 'delays a second close too',
   },
