@@ -132,6 +132,12 @@ const TLS: readonly (readonly [code: string, message: string, name: string])[] =
 ];
 
 describe('MasterError', () => {
+  it('omits the line of the script that Valkey 9.1 appends without a SHA-1', () => {
+    const reply = "OOM command not allowed when used memory > 'maxmemory'.";
+    const messageOf = (text: string): string => fromErrorReply('a:6379', new Error(text)).message;
+    expect(messageOf(`${reply} script: on @user_script:3.`)).to.equal(messageOf(reply));
+  });
+
   for (const [kind, servers, reply] of REPLIES) {
     it(`has the kind ${kind} for the reply of ${servers}: ${reply.slice(0, 120)}`, () => {
       const error = fromErrorReply('a:6379', Object.assign(new Error(reply), { name: 'ReplyError' }));
