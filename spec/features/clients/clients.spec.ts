@@ -145,18 +145,20 @@ describe('A lock that is configured from injected clients', () => {
     await once(child, 'close');
     return clock.ms - closedMs;
   };
-  for (const state of ['unused', 'released', 'held', 'disconnected']) {
+  for (const state of ['unused', 'released', 'held', 'disconnected', 'on the second address of a name']) {
     it(`lets the process exit after the clients are closed, while the lock is ${state}`, async () => {
       const masters = await Promise.all([0, 1, 2].map(() => RedisServer.start()));
       const ports = masters.map(({ port }) => String(port));
       const child = spawn(process.execPath, [bundle(FIXTURE), state, ...ports], {
         stdio: ['ignore', 'pipe', 'ignore'],
+        timeout: 30_000,
       });
       const clock = new AwakeClock();
       try {
         if (state === 'disconnected') child.stdout.once('data', () => void masters[0]?.kill());
         // An ioredis client whose server is dead keeps its own timer running for 2 s.
         expect(await timeToExit(child, clock)).to.be.below(SLACK_MS + (state === 'disconnected' ? 2_000 : 0));
+        expect(child.exitCode).to.equal(0);
       } finally {
         child.kill('SIGKILL');
         clock.stop();

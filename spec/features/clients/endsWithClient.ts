@@ -1,3 +1,5 @@
+import dns from 'node:dns';
+import type { LookupFunction } from 'node:net';
 import { Redis } from 'ioredis';
 import { RedisLock } from '../../../lib';
 
@@ -7,7 +9,15 @@ import { RedisLock } from '../../../lib';
  */
 async function main(): Promise<void> {
   const [, , state, ...ports] = process.argv;
-  const clients = ports.map((port) => new Redis({ port: Number(port), host: '127.0.0.1' }));
+  const host = state === 'on the second address of a name' ? 'localhost' : '127.0.0.1';
+  // The servers listen only on the second of these addresses.
+  const addresses = [
+    { address: '::1', family: 6 },
+    { address: '127.0.0.1', family: 4 },
+  ];
+  const lookup: LookupFunction = (_name, _options, done) => setImmediate(done, null, addresses);
+  Object.assign(dns, { lookup });
+  const clients = ports.map((port) => new Redis({ port: Number(port), host }));
   const lock = new RedisLock(clients, { node_timeout: 3_000 });
   if (state !== 'unused') {
     const lease = await lock.mutex('key', { autoRenew: true }).acquire();
