@@ -24,6 +24,7 @@ import type { CancelSignal } from '../../contract/CancelSignal';
 import type { ContextLike } from '../../contract/Context';
 import { isLockError } from '../../contract/ErrorCode';
 import { closedError, notOpenedError } from '../../contract/errors';
+import { loggableError } from '../../contract/loggableError';
 import type { IReferences } from '../../contract/References';
 import { GaugePublisher } from '../../observe/GaugePublisher';
 import type { OpenProgress } from '../../quorum/MasterSet';
@@ -263,7 +264,7 @@ export class Lifecycle {
     // No caller receives the error, so it is logged. Unavailable masters already have warnings of their own.
     const report = (error: unknown): void => {
       if (isLockError(error, 'NO_QUORUM', 'CLOSED')) return;
-      this.owner.warn(`isReady() or getStatus() could not open the lock: ${String(error)}`);
+      this.owner.warn(`isReady() or getStatus() could not open the lock: ${String(loggableError(error))}`);
     };
     void this.#serve({ calls: new Set(), timers: new TimerOrigin() }, null)
       .catch(report)

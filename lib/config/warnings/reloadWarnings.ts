@@ -2,6 +2,7 @@
  * Reports credentials and certificates that cannot be reloaded. A connection then goes on with the previous ones, so
  * without a warning, nobody would notice until those expire, and the server's error would not name the cause.
  */
+import { loggableError } from '../../contract/loggableError';
 import type { TlsSettings } from '../MasterEndpoint';
 
 export type Warn = (message: string) => void;
@@ -43,8 +44,6 @@ export function warnIfTlsReloadFails(tls: TlsSettings, warn: Warn): TlsSettings 
 /** The application's own function may have thrown anything. */
 function reasonOf(error: unknown): string {
   if (typeof error === 'string') return error;
-  const { name, message } = (error ?? {}) as Partial<Error>;
-  // JSON.parse quotes its input, which in a password function is probably the secret.
-  if (name === 'SyntaxError') return 'their source has thrown a SyntaxError';
+  const { message } = (loggableError(error) ?? {}) as Partial<Error>;
   return typeof message === 'string' ? message : 'their source has failed';
 }

@@ -1,0 +1,39 @@
+import { inspect } from 'node:util';
+import { expect } from 'chai';
+import { Descriptor, References } from '../../../lib';
+import { addressesOf, useLocks, useMasters } from '../../support/locks';
+import { until } from '../../support/until';
+
+describe('A credential function that fails while the lock opens', () => {
+  const locks = useLocks();
+  const masters = useMasters(1);
+  const syntaxError = new SyntaxError('"hunter2" is not valid JSON');
+
+  for (const [title, error, expected] of [
+    ['a SyntaxError', syntaxError, 'SyntaxError'],
+    ['a wrapped SyntaxError', new Error(`No secret: ${syntaxError.message}`, { cause: syntaxError }), 'SyntaxError'],
+    ['an error of a YAML parser', Object.assign(new Error('1 | hunter2'), { name: 'YAMLException' }), 'YAMLException'],
+    ['another error', new Error('the vault is sealed'), 'the vault is sealed'],
+  ] as const) {
+    it(`gives the caller ${title}, and loggers and tracers the cause without the secret`, async () => {
+      const lines: string[] = [];
+      const record = (...args: unknown[]): unknown => lines.push(inspect(args));
+      const references = References.fromTuples(
+        ...[new Descriptor('app', 'logger', 'x', 'y', '1.0'), { warn: record, error: record }],
+        ...[new Descriptor('app', 'tracer', 'x', 'y', '1.0'), { failure: record }],
+      );
+      const credential = (): Promise<never> => Promise.reject(error);
+      const lock = locks.create(
+        { connections: addressesOf(masters), credential, logger: { warn: record } },
+        references,
+      );
+      lock.isReady();
+      await until(() => lines.length === 2, 'both loggers have the failure of the probe');
+      for (const call of [() => lock.open(), () => lock.mutex('key').tryAcquire()])
+        expect(await call().catch((thrown: unknown) => thrown)).to.equal(error);
+
+      expect(lines).to.have.lengthOf(8);
+      for (const line of lines) expect(line).to.include(expected).and.not.include('hunter2');
+    });
+  }
+});
