@@ -43,14 +43,15 @@ const HOSTS = /((?:[^/?#@\s]|(?<=,)\s)+)/.source;
  * of a malformed list of URIs cannot become part of a value.
  */
 const QUERY = /(?:\?([^#@,\s]*))?/.source;
+const DATABASE = /(?:\/(?:(\d+)\/?)?)?/.source;
 /** Captures the scheme, username, password, hosts, database and query. */
-const SERVER_URI = new RegExp(`^((?:redis|valkey)s?(?:-cluster)?)://${USER_INFO}${HOSTS}/?(\\d*)${QUERY}$`, 'i');
+const SERVER_URI = new RegExp(`^((?:redis|valkey)s?(?:-cluster)?)://${USER_INFO}${HOSTS}${DATABASE}${QUERY}$`, 'i');
 /** Captures the same parts. The fourth has the master's name after the hosts, as in `a,b/name`. */
 const SENTINEL_URI = new RegExp(
-  `^((?:redis|valkey)s?\\+sentinel)://${USER_INFO}((?:[^/?#@\\s]|(?<=,)\\s)+/[^/?#@,\\s]+)(?:/(\\d*))?${QUERY}$`,
+  `^((?:redis|valkey)s?\\+sentinel)://${USER_INFO}((?:[^/?#@\\s]|(?<=,)\\s)+/[^/?#@,\\s]+)${DATABASE}${QUERY}$`,
   'i',
 );
-const SOCKET_URI = new RegExp(`^(unix)://${USER_INFO}(/[^?#@\\s]+)(?:\\?db=(\\d+))?$`, 'i');
+const SOCKET_URI = new RegExp(`^(unix)://${USER_INFO}(/[^?#@\\s]+)(?:\\?(?:db=(\\d+))?)?$`, 'i');
 const MEMORY_URI = /^memory:\/\/(.*)$/is;
 const ENCODE_PASSWORD = 'In a password, write /, ?, #, @ and % as %2F, %3F, %23, %40 and %25';
 /** The expected value in an error about a malformed URI. */
@@ -65,13 +66,13 @@ const EXPECTED_MEMORY_URI = 'memory:// followed by a name of letters, digits and
 const HOST_AND_PORT = /^(\[[^\]]*\]|[^:]*)(?::(.*))?$/s;
 
 /**
- * Splits a comma-separated list of URIs. A cluster or Sentinel URI has commas of its own, so it extends up to the next
- * entry that begins with a scheme.
+ * Splits a list of URIs at commas and line breaks. A cluster or Sentinel URI has commas of its own, so it extends up to
+ * the next entry that begins with a scheme.
  */
 export function splitUris(list: string): readonly string[] {
   const uris: string[][] = [];
   let hasSeveralHosts = false;
-  for (const entry of list.split(',')) {
+  for (const entry of lineBreaksToCommas(list).split(',')) {
     const text = entry.trim();
     if (!hasSeveralHosts || URI_SCHEME_PATTERN.test(text)) {
       hasSeveralHosts = CLUSTER_URI_PATTERN.test(text) || SENTINEL_URI_PATTERN.test(text);
@@ -80,6 +81,14 @@ export function splitUris(list: string): readonly string[] {
     uris.at(-1)?.push(entry);
   }
   return uris.map((entries) => entries.join(','));
+}
+
+/**
+ * A line break separates URIs only before a scheme, because any other may be the end of a password. A blank line
+ * becomes an empty entry, which is an error: if it comes from an unset variable, skipping it would change the quorum.
+ */
+function lineBreaksToCommas(list: string): string {
+  return list.replace(/(?<=[^\s,])\s+(?=[a-z][a-z+-]*:\/\/)/gi, (space) => space.replace(/\r\n?|\n/g, ','));
 }
 
 /**
@@ -133,16 +142,18 @@ function fromUriParts(key: string, parts: RegExpExecArray, invalid: (expected: s
   };
   const target = parseTarget();
   const tls = TLS_SCHEME_PATTERN.test(scheme);
-  const pairs = query?.split('&').map(toPair) ?? [];
+  const pairs = query ? query.split('&').map(toPair) : [];
+  const base = { tls, sentinel: target.kind === 'sentinel', db: db === '' ? null : Number(db) };
+  const { db: database, ...parameters } = readUriParameters(key, pairs, base);
   return {
     target,
-    db: db === '' ? null : Number(db),
+    db: database,
     credentials: Object.freeze({
       username: user === '' ? null : decode(user),
       password: password === '' ? null : new Secret(decode(password)),
     }),
     tls,
-    parameters: readUriParameters(key, pairs, { tls, sentinel: target.kind === 'sentinel' }),
+    parameters,
   };
 }
 
@@ -174,6 +185,7 @@ function invalidUriError(key: string, uri: string, expected: string): Error {
 /** Names the most likely reason why a URI is invalid, without quoting any part of it. */
 function diagnoseUri(uri: string): string | null {
   if (IN_QUOTES.test(uri)) return REMOVE_QUOTES;
+  if (lineBreaksToCommas(uri) !== uri) return 'To name several masters, use connections';
   if (/[\r\n]/.test(uri)) return 'The URI contains a line break. Check whether the password ends in a newline';
   if (/,\s*(?:,|$)/.test(uri)) return `The list of hosts has an empty entry. ${REMOVE_EMPTY_ENTRY}`;
   if (/:\/\/.*:\/\//.test(uri)) return 'To name several masters, use connections and separate the URIs with commas';

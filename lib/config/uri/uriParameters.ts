@@ -13,8 +13,15 @@ export interface UriParameters {
   readonly sentinel: ReadonlyMap<string, string>;
 }
 
+/** What a URI says before its query string. The flags also tell which groups of parameters its scheme allows. */
+interface UriBase extends Readonly<Record<keyof UriParameters, boolean>> {
+  readonly db: number | null;
+}
+
+type Pairs = readonly (readonly [name: string, value: string])[];
+
 interface Parameter {
-  /** The group and the key of the setting that the parameter stands for; null if the parameter has no effect. */
+  /** The group and the key of the setting that the parameter stands for; null if it is in neither group. */
   readonly setting: readonly [group: keyof UriParameters, key: string] | null;
   /** Maps each allowed value to the value of the setting. Without it, any value is allowed and is used as it is. */
   readonly values?: ReadonlyMap<string, string>;
@@ -42,6 +49,11 @@ const PARAMETERS = new Map<string, Parameter>([
   ['sentinel_password', { setting: ['sentinel', 'sentinel_password'] }],
   // From ioredis. It is ignored, because Node.js tries both IP versions itself.
   ['family', { setting: null, values: choices({ 0: '', 4: '', 6: '' }) }],
+  // From redis-py and go-redis. It is ignored, because the lock chooses the version of RESP itself.
+  ['protocol', { setting: null, values: choices({ 2: '', 3: '' }) }],
+  // These two must agree with the rest of the URI.
+  ['ssl', { setting: null, values: choices({ true: '', false: '' }) }],
+  ['db', { setting: null }],
 ]);
 
 export const URI_PARAMETER_NAMES: readonly string[] = [...PARAMETERS.keys()];
@@ -54,34 +66,46 @@ const REQUIRED_SCHEMES: Readonly<Record<keyof UriParameters, string>> = {
 /**
  * @param key the setting that holds the URI, for messages
  * @param pairs the decoded names and values
- * @param isAllowed which groups of parameters the URI's scheme allows
+ * @returns the settings, and the database that the path or the query string names
  * @throws ConfigException BAD_CONNECTION. An unknown parameter is never ignored, because it may select a database or
  * ask for TLS.
  */
-export function readUriParameters(
-  key: string,
-  pairs: readonly (readonly [name: string, value: string])[],
-  isAllowed: Readonly<Record<keyof UriParameters, boolean>>,
-): UriParameters {
+export function readUriParameters(key: string, pairs: Pairs, base: UriBase): UriParameters & Pick<UriBase, 'db'> {
   const result = { tls: new Map<string, string>(), sentinel: new Map<string, string>() };
   const invalid = (problem: string): Error => configError(key, `has a query string ${problem}`);
   for (const [name, text] of pairs) {
     const parameter = PARAMETERS.get(name);
     if (parameter === undefined) {
       const supported = URI_PARAMETER_NAMES.join(', ');
-      throw invalid(
-        `with an unknown parameter. Use only ${supported}, and select a database with redis://host:port/db`,
-      );
+      throw invalid(`with an unknown parameter. Use only ${supported}`);
     }
     const { setting, values } = parameter;
     const value = values === undefined ? text : values.get(text.toLowerCase());
     if (value === undefined) throw invalid(`in which ${name} must be one of ${[...(values?.keys() ?? [])].join(', ')}`);
     if (setting === null) continue;
     const [group, settingKey] = setting;
-    if (!isAllowed[group]) throw invalid(`with ${name}, which needs ${REQUIRED_SCHEMES[group]}`);
+    if (!base[group]) throw invalid(`with ${name}, which needs ${REQUIRED_SCHEMES[group]}`);
     if ((result[group].get(settingKey) ?? value) !== value)
       throw invalid(`in which ${name} contradicts an earlier parameter. Remove one of them`);
     result[group].set(settingKey, value);
   }
-  return result;
+  // Either the parameter or the scheme is a mistake, and a wrong guess would send the password unencrypted.
+  if (valuesOf(pairs, 'ssl').some((text) => text.toLowerCase() !== String(base.tls)))
+    throw invalid(`in which ssl contradicts the scheme. Remove ssl. For TLS, use ${REQUIRED_SCHEMES.tls}`);
+  return { ...result, db: readDatabase(valuesOf(pairs, 'db'), base.db, invalid) };
+}
+
+const valuesOf = (pairs: Pairs, wanted: string): readonly string[] =>
+  pairs.flatMap(([name, text]) => (name === wanted ? [text] : []));
+
+/** Clients disagree on whether the path or the parameter wins, so two different numbers are an error. */
+function readDatabase(
+  texts: readonly string[],
+  inPath: number | null,
+  invalid: (problem: string) => Error,
+): number | null {
+  if (!texts.every((text) => /^\d+$/.test(text))) throw invalid('in which db must be a whole number');
+  const [db = null, other] = new Set([inPath ?? [], texts.map(Number)].flat());
+  if (other === undefined) return db;
+  throw invalid('in which db contradicts another database in the URI. Remove one of them');
 }

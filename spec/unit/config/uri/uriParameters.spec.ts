@@ -1,11 +1,12 @@
 import { inspect } from 'node:util';
 import { expect } from 'chai';
+import fc from 'fast-check';
 import { parseConfig } from '../../../../lib/config/LockConfig';
 import type { MasterEndpoint } from '../../../../lib/config/MasterEndpoint';
 import { resolveMasters } from '../../../../lib/config/resolveMasters';
 import { configErrorOf } from '../../../support/configErrorOf';
 
-const endpointsOf = (config: unknown): Promise<readonly MasterEndpoint[]> =>
+const endpointsOf = async (config: unknown): Promise<readonly MasterEndpoint[]> =>
   resolveMasters(null, parseConfig(config), null);
 
 describe('The parameters of a URI', () => {
@@ -52,6 +53,15 @@ describe('The parameters of a URI', () => {
     'rediss://a?ssl_cert_reqs=hunter2',
     'rediss://a?ssl_cert_reqs=none&skip_verify=false',
     'rediss://a?hunter2',
+    'redis://a?db=hunter2',
+    'redis://a?db=',
+    'redis://a/0?db=1',
+    'redis://a?db=1&db=2',
+    'redis-cluster://a?db=1',
+    'redis://a?protocol=hunter2',
+    'redis://:hunter2@a?ssl=true',
+    'rediss://a?ssl=false',
+    'rediss://a?ssl=hunter2',
     'rediss://a?ssl_ca_certs=/hunter2',
     'rediss://a?ssl_certfile=/hunter2',
     'redis+sentinel://:hunter2@a,a:26379/m',
@@ -68,6 +78,42 @@ describe('The parameters of a URI', () => {
 });
 
 describe('A list of URIs in one string', () => {
+  it('means the same with commas and with line breaks', async () => {
+    const uris = fc.shuffledSubarray(['redis://a/1', 'valkey://:p@b?db=2', 'redis+sentinel://c,\nd/m', 'unix:///e'], {
+      minLength: 1,
+    });
+    const separators = fc.constantFrom('\n', '\r\n', '\r', ' \n\t', ',\n', ',\n\n', '\n,');
+    const property = fc.asyncProperty(uris, separators, fc.constantFrom('', '\n\n'), async (list, separator, edge) => {
+      expect(await endpointsOf(edge + list.join(separator) + edge)).to.deep.equal(await endpointsOf(list));
+    });
+    await fc.assert(property, { seed: 1 });
+  });
+
+  it('never takes part of a password for an address or a database, and never quotes it', async () => {
+    const parts = fc.array(fc.constantFrom('1', '/', '/2/', '?', 'db=3', '&', '\n', ',', 'hunter2'), {
+      minLength: 1,
+      maxLength: 5,
+    });
+    const property = fc.asyncProperty(parts, (words) =>
+      endpointsOf(`redis://u:${words.join('')}@a`).then(
+        (masters) => void expect(masters.map(({ address, db }) => [address, db])).to.deep.equal([['a:6379', 0]]),
+        (error: unknown) => void expect(inspect(error)).to.include('BAD_CONNECTION').and.not.include('hunter2'),
+      ),
+    );
+    await fc.assert(property, { seed: 1, numRuns: 500 });
+  });
+
+  for (const [config, cause] of [
+    ['redis://a\n\nredis://b', 'unset variable'],
+    ['redis://a redis://b', 'commas'],
+    ['redis://u:1\n@a', 'newline'],
+    [{ connection: 'redis://a\nredis://b' }, 'use connections'],
+  ] as const) {
+    it(`is rejected with its cause: ${JSON.stringify(config)}`, async () => {
+      expect((await configErrorOf(() => endpointsOf(config))).message).to.include(cause);
+    });
+  }
+
   it('keeps the hosts of each Sentinel URI together', async () => {
     const list = 'redis+sentinel://:p,q@a,b/one?sentinel_password=s, valkey://c,redis+sentinel://a, b/two/3';
     expect((await endpointsOf(list)).map(({ address, db }) => [address, db])).to.deep.equal([
