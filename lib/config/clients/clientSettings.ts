@@ -22,6 +22,8 @@ export interface ClientSettings {
   readonly connectTimeout?: Maybe<number>;
   readonly commandTimeout?: Maybe<number>;
   readonly db?: Maybe<number>;
+  /** The database that a cluster client asks for. The lock does not use it, so `db` is 0. */
+  readonly clusterDb?: Maybe<number>;
   readonly keyPrefix?: Maybe<string | Uint8Array>;
   readonly username?: Maybe<string>;
   readonly password?: Maybe<string>;
@@ -156,11 +158,22 @@ export function rejectUnsupportedClient(client: object, path: string): void {
 export function readClientSettings(client: object, path: string): ClientSettings {
   if (isCluster(client)) return clusterSettings(client, path);
   if (isSentinelClient(client)) return sentinelSettings(sentinelOptions(client) as NodeRedisSentinelSettings | null);
-  const { options = {}, connection_options, condition, prevCondition } = client as Client;
+  const { options = {}, connection_options } = client as Client;
   if (connection_options !== undefined) return fromNodeRedis3(client);
   if (!hasMethod(client, 'defineCommand')) return fromNodeRedis(options);
-  return { ...fromIoredis(options), db: prevCondition?.select ?? condition?.select ?? options.db };
+  return { ...fromIoredis(options), db: trackedDatabase(client) ?? options.db };
 }
+
+/** The database that a client of `ioredis` or `iovalkey` has selected. Other clients and unused ones do not tell. */
+export function trackedDatabase(client: object): number | undefined {
+  const { condition, prevCondition } = client as Client;
+  return prevCondition?.select ?? condition?.select;
+}
+
+export const toAddress = ({ host, port }: ClientSettings, defaultPort: number): HostAndPort => ({
+  host: host?.toLowerCase() || 'localhost',
+  port: Number(port ?? defaultPort),
+});
 
 function fromIoredis(options: ClientSettings): ClientSettings {
   const { connectTimeout, commandTimeout, tls } = options;
@@ -231,7 +244,7 @@ function clusterSettings(client: ClusterClient, path: string): ClientSettings {
   const settings = [...nodeByAddress.values()].map((node) => node.client?.options);
   const nodes = settings.flatMap((nodeOptions) => (nodeOptions === undefined ? [] : [fromNodeRedis(nodeOptions)]));
   const natMap: NatMap = (address) => nodeByAddress.get(address)?.client?.options?.socket;
-  return { ...mergeNodeSettings(nodes, {}), natMap };
+  return { ...mergeNodeSettings(nodes, { db: nodes[0]?.db }), natMap };
 }
 
 function ioredisClusterSettings(client: ClusterClient, path: string): ClientSettings {
@@ -277,5 +290,6 @@ function mergeNodeSettings(nodes: readonly ClientSettings[], common: ClientSetti
   const [first = {}] = nodes;
   const { username, password } = common.username || common.password ? common : first;
   const { lookup = first.lookup, connectTimeout = first.connectTimeout } = common;
-  return { ...common, lookup, connectTimeout, username, password, tls: common.tls || first.tls, db: 0, nodes };
+  const tls = common.tls || first.tls;
+  return { ...common, lookup, connectTimeout, username, password, tls, db: 0, clusterDb: common.db, nodes };
 }

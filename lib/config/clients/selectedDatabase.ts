@@ -1,4 +1,5 @@
 /** Determines which database an injected client is using, which may differ from the one in its options. */
+import { printable } from '../../contract/printable';
 import { STOP_FIRST } from '../../contract/remedies';
 import { withTimeout } from '../../runtime/sleep';
 import { isCluster, readClientSettings } from './clientSettings';
@@ -44,12 +45,13 @@ export async function selectedDatabase(
   path: string,
   signal: AbortSignal | null,
 ): Promise<SelectedDatabase> {
-  // For ioredis and iovalkey, the settings already reflect SELECT. A cluster has only database 0, and a Sentinel
-  // client of `redis` returns each pooled connection to the configured database.
-  const configured = readClientSettings(client, path).db ?? null;
+  // For ioredis and iovalkey, the settings already reflect SELECT. A Sentinel client of `redis` returns each pooled
+  // connection to the configured database.
+  const { db: configured = null, clusterDb } = readClientSettings(client, path);
+  if (isCluster(client)) return { db: 0, warning: clusterWarning(path, Number(clusterDb)) };
   // `Number(process.env.UNSET)` is NaN, with which a client stays in database 0.
   const fallback = Number(configured) || 0;
-  if (isCluster(client) || isSentinelClient(client)) return { db: fallback, warning: null };
+  if (isSentinelClient(client)) return { db: fallback, warning: null };
   let db: number;
   try {
     db = (await nodeRedisDatabase(client as NodeRedisClient, signal)) ?? fallback;
@@ -66,6 +68,16 @@ export async function selectedDatabase(
     `database ${db}. Earlier releases of this library use database ${fallback} for this client and do not see these ` +
     `locks, so stop any process that still runs one. To remove this warning, create the client for database ${db}`;
   return { db, warning: db === fallback ? null : warning };
+}
+
+/** A cluster of Valkey 9 can have several databases. Following the client would move the locks of running processes. */
+function clusterWarning(path: string, db: number): string | null {
+  if (!db) return null;
+  return (
+    `The cluster client in ${printable(path)} is set to database ${db}, but in a cluster the lock always uses ` +
+    'database 0, so never flush that one. Give each application that shares the cluster its own key_prefix. To ' +
+    `remove this warning, also give the lock a client without a database. ${STOP_FIRST}`
+  );
 }
 
 /** @returns null for a client of another package, or one that cannot have selected a database yet */

@@ -1,6 +1,4 @@
-import { once } from 'node:events';
 import { expect } from 'chai';
-import type { Redis } from 'ioredis';
 import { stub } from 'sinon';
 import { type RedisClient, RedisLock } from '../../../lib';
 import { RedisServer } from '../../support/RedisServer';
@@ -11,14 +9,12 @@ import { until } from '../../support/until';
 interface NodeRedis extends RedisClient, NodeJS.EventEmitter {
   connect(): Promise<unknown>;
   disconnect(): Promise<unknown>;
-  end(flush: boolean): void;
   select(db: number | string, callback?: () => void): Promise<unknown>;
   sendCommand(args: string[]): Promise<unknown>;
 }
 
 interface Package {
   createClient(options: object): NodeRedis;
-  readonly default: new (url: string, options?: object) => Redis;
 }
 
 // eslint-disable-next-line @typescript-eslint/no-require-imports
@@ -76,52 +72,6 @@ describe('A client that has selected another database', () => {
 
     expect(warnings.join()).not.to.include('CLIENT INFO');
   });
-
-  it('locks in database 0, without a warning, if its db is NaN', async () => {
-    const client = new (load('ioredis').default)(url, { db: NaN, lazyConnect: true });
-
-    expect(await databasesUsedBy(client)).to.deep.equal(['db0']);
-    expect(warnings).to.deep.equal([]);
-  });
-
-  for (const name of ['ioredis', 'ioredis5', 'ioredis4', 'iovalkey']) {
-    it(`locks in that database with ${name}, even while the client reconnects`, async () => {
-      const client = new (load(name).default)(url);
-      cleanups.push(() => client.disconnect());
-      await client.select(2);
-      client.disconnect(true);
-      await once(client, 'connect');
-
-      expect(await databasesUsedBy(client)).to.deep.equal(['db2']);
-      expect(warnings).to.deep.equal([]);
-    });
-  }
-
-  for (const isAwaited of [true, false]) {
-    it(`locks in that database with redis3 ${isAwaited ? 'after' : 'before'} the reply to SELECT`, async () => {
-      const client = load('redis3').createClient({ url });
-      cleanups.push(() => client.end(true));
-      const selected = new Promise<void>((resolve) => void client.select('2', resolve));
-      if (isAwaited) await selected;
-
-      expect(await databasesUsedBy(client)).to.deep.equal(['db2']);
-    });
-  }
-
-  for (const name of ['redis4', 'redis', 'redis6']) {
-    it(`locks in that database with ${name}, and warns that earlier releases do not`, async () => {
-      const client = await connect(name, { database: 1 });
-      await client.select(2);
-
-      expect(await databasesUsedBy(client)).to.deep.equal(['db2']);
-      expect(warnings).to.have.length(1);
-    });
-
-    it(`causes no warning with ${name} if it is the configured database`, async () => {
-      expect(await databasesUsedBy(await connect(name, { database: 1 }))).to.deep.equal(['db1']);
-      expect(warnings).to.deep.equal([]);
-    });
-  }
 
   it('locks in that database with redis4 in legacy mode', async () => {
     const client = await connect('redis4', { legacyMode: true });

@@ -55,6 +55,7 @@ export function stubSession(
     throttle: new AttemptThrottle([], 1, options.nodeTimeoutMs),
     isDraining: false,
     redisKeys: (keys) => keys,
+    warnAboutClients: () => {},
     warnAboutTtl: () => {},
     createLease: (_context, _keys, _grant, waiter) => {
       const lease = new FakeLease(Infinity);

@@ -153,3 +153,24 @@ describe('The settings of an injected cluster client', () => {
     });
   });
 });
+
+// These clients can connect only to Valkey 9, so the table in `placement.slow.spec.ts` lacks them.
+describe('A cluster client of redis that has a database', () => {
+  const options = { socket: { host: 'a' }, database: 2 };
+  const clients = {
+    redis4: () =>
+      Object.defineProperty(createCluster('redis4', { rootNodes: [] }), 'nodeByAddress', {
+        value: new Map([['a:6379', { client: { options } }]]),
+      }),
+    redis: () => createCluster('redis', { rootNodes: [{ url: 'redis://a' }], defaults: { database: 2 } }),
+    redis6: () => createCluster('redis6', { rootNodes: [{ url: 'redis://a' }], defaults: { database: 2 } }),
+  };
+  for (const [name, make] of Object.entries(clients)) {
+    it(`leaves the lock in database 0, with a warning: ${name}`, async () => {
+      const warnings: string[] = [];
+      const masters = await resolveMasters(null, parseConfig(make()), null, null, (line) => warnings.push(line));
+      expect(masters.map(({ db }) => db)).to.deep.equal([0, 0, 0]);
+      expect(warnings.join()).to.include('database 2');
+    });
+  }
+});

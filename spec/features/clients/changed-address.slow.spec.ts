@@ -1,0 +1,127 @@
+import { expect } from 'chai';
+import { ConfigException } from 'pip-services4-commons-node';
+import { spy } from 'sinon';
+import type { RedisLock } from '../../../lib';
+import { collectWarnings, thrownBy, useLocks, useMasters, useProxies, valuesOn } from '../../support/locks';
+import { until } from '../../support/until';
+import { type Client, load } from './ways';
+
+describe('A client whose options change', () => {
+  const locks = useLocks();
+  const masters = useMasters(2);
+  const proxies = useProxies(masters);
+  let warnings: string[] = [];
+  beforeEach(() => void (warnings = []));
+
+  const host = '127.0.0.1';
+  const portOf = (index: number): number => proxies[index]?.port ?? 0;
+  const urlOf = (index: number): string => `redis://${host}:${portOf(index)}`;
+  const open = (...connections: object[]): Promise<RedisLock> => locks.open({ connections }, collectWarnings(warnings));
+  const aboutClient = (): readonly string[] => warnings.filter((line) => line.includes('client in'));
+  const serverOf = (lock: RedisLock): Promise<number> =>
+    lock.mutex('key', { timeout: 20_000 }).withLock(async () => (await valuesOn(masters, 'key')).findIndex(Boolean));
+  const takeDown = (index: number): void => {
+    proxies[index]?.refuse();
+    proxies[index]?.cut();
+  };
+
+  for (const [name, opened, written] of [
+    ['redis', 0, 1],
+    ['redis6', 0, 1],
+    ['redis', 1, 0],
+  ] as const) {
+    it(`keeps the lock on server ${opened} in an outage, after a duplicate of ${name} for the other`, async () => {
+      const client = load(name).createClient({ url: urlOf(0) });
+      client.duplicate({ url: urlOf(opened) });
+      const lock = await open(client);
+      expect(aboutClient()).to.have.lengthOf(opened);
+      client.duplicate({ url: urlOf(written) });
+      // The lock asks whether the client is open each time that it reads the settings again.
+      const get = spy(() => false);
+      Object.defineProperty(client, 'isOpen', { get });
+      takeDown(opened);
+      await until(() => get.called, 'the settings have been read again');
+      await proxies[opened]?.accept();
+
+      expect(await serverOf(lock)).to.equal(opened);
+      expect(aboutClient()).to.have.lengthOf(1);
+      expect(aboutClient()[0])
+        .to.include(`lock uses ${host}:${portOf(opened)}`)
+        .and.include(`:${portOf(written)}`);
+    });
+  }
+
+  it('causes a warning if the address is restored while the lock is opening', async () => {
+    const client = load('redis').createClient({ url: urlOf(0) });
+    client.duplicate({ url: urlOf(1) });
+    const lock = locks.create({ connection: client }, collectWarnings(warnings));
+    Object.defineProperty(client, 'isOpen', { get: () => void client.duplicate() });
+
+    expect(await serverOf(lock)).to.equal(1);
+    expect(aboutClient()).to.have.lengthOf(1);
+  });
+
+  const moves: [title: string, make: () => Client, move: (client: Client) => unknown, warningCount: number][] = [
+    [
+      'ioredis gets another port',
+      () => new (load('ioredis').default)(urlOf(0), { lazyConnect: true }),
+      ({ options }) => (options.port = portOf(1)),
+      0,
+    ],
+    [
+      'redis 4 gets another port',
+      () => load('redis4').createClient({ url: urlOf(0) }),
+      ({ options }) => (options.socket.port = portOf(1)),
+      1,
+    ],
+    // The next two do what `redis` does when its server announces a move.
+    [
+      'redis replaces its URL',
+      () => load('redis').createClient({ url: urlOf(0) }),
+      (client) => client.duplicate(Object.assign(client.options, { url: urlOf(1) })),
+      0,
+    ],
+    [
+      'redis replaces its socket object',
+      () => load('redis').createClient({ socket: { host, port: portOf(0) } }),
+      ({ options }) => (options.socket = { ...options.socket, port: portOf(1) }),
+      0,
+    ],
+  ];
+  for (const [title, make, move, warningCount] of moves) {
+    it(`takes the lock along if ${title}, and the old server is gone`, async () => {
+      const client = make();
+      const lock = await open(client);
+      move(client);
+      takeDown(0);
+
+      expect(await serverOf(lock)).to.equal(1);
+      expect(aboutClient()).to.have.lengthOf(warningCount);
+    });
+  }
+
+  it('is named as the cause of DUPLICATE_MASTER', async () => {
+    const client = load('redis').createClient({ url: urlOf(0).replace('//', '//default:hunter2@') });
+    const duplicate = client.duplicate({ url: urlOf(1) });
+    const alias = { host, port: masters[1]?.port };
+    for (const connections of [
+      [client, duplicate],
+      [duplicate, client],
+      [client, alias],
+    ]) {
+      const { message } = await thrownBy(open(...connections), ConfigException, 'DUPLICATE_MASTER');
+      expect(message)
+        .to.include('socket object')
+        .and.include(`:${portOf(0)}`)
+        .and.not.include('hunter2');
+    }
+  });
+
+  it('does not fail a call if it is a proxy that can no longer be read', async () => {
+    const { proxy, revoke } = Proxy.revocable(new (load('ioredis').default)(urlOf(0), { lazyConnect: true }), {});
+    const lock = await open(proxy);
+    revoke();
+
+    expect(await serverOf(lock)).to.equal(0);
+  });
+});
