@@ -81,7 +81,7 @@ function effectOf({ options, connections }: Parsed): string {
 
 /** @param isSeen whether the parser reads the own properties of this section */
 function findUnseen(section: unknown, prefix: string, given: Section, isSeen = true): readonly Setting[] {
-  if (typeof section !== 'object' || section === null || isRedisClient(section) || 'href' in section) return [];
+  if (typeof section !== 'object' || section === null || isRedisClient(section)) return [];
   return [...new Set(propertyNames(section))].flatMap((name): readonly Setting[] => {
     const key = prefix + name;
     const isRead = isSeen && isVisible(section, name);

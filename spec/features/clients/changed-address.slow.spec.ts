@@ -109,7 +109,9 @@ describe('A client whose options change', () => {
       [duplicate, client],
       [client, alias],
     ]) {
-      const { message } = await thrownBy(open(...connections), ConfigException, 'DUPLICATE_MASTER');
+      // With the restart guard, the first master would wait for its duplicate until the timeout.
+      const opening = locks.open({ connections, options: { restart_guard: 0 } });
+      const { message } = await thrownBy(opening, ConfigException, 'DUPLICATE_MASTER');
       expect(message)
         .to.include('socket object')
         .and.include(`:${portOf(0)}`)

@@ -71,6 +71,7 @@ const IOREDIS: Record<string, Way> = {
     make: ({ create, url, otherPort }) => create(`${url}/2`, { port: otherPort, db: 3 }),
   },
   'frozen options with text': { make: ({ create, port }) => create(Object.freeze({ host, port: `${port}`, db: '2' })) },
+  'socket options that are meant for redis': { make: ({ create, url }) => create(url, { socket: { noDelay: true } }) },
   'a db of NaN': { make: ({ create, url }) => create(url, { db: NaN }) },
   'shared options': {
     make: ({ create, url, otherUrl }) => {

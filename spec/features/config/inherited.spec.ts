@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
+import { spy } from 'sinon';
 import { ConfigParams, Redlock } from '../../../lib';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { existsOnAll, GENEROUS_TIMEOUTS, useMasters } from '../../support/locks';
@@ -64,12 +65,19 @@ describe('A setting that is inherited or a getter of a class', () => {
     );
     expect([connections[0]?.endpoint?.db, options.keyPrefix, options.ttlMs]).to.deep.equal([0, '', 30_000]);
     expect(warnings.map((line) => line.includes('move the locks'))).to.deep.equal([true, true, false]);
+    expect(parseConfig(inherit({ connections: [uri] }, { host })).warnings.join()).to.include('move the locks');
   });
 
   it('is not read unless it has the name of a setting', () => {
     let readCount = 0;
     parseConfig(inherit(Object.defineProperty({}, 'mailer', { get: () => (readCount += 1) }), { host }));
     expect(readCount).to.equal(0);
+  });
+
+  it('is not read again if it has supplied a client, because it may create one each time', () => {
+    const get = spy(() => new Redis({ host, lazyConnect: true }));
+    expect(parseConfig(inherit(Object.defineProperty({}, 'connection', { get }))).warnings).to.deep.equal([]);
+    expect(get.callCount).to.equal(1);
   });
 
   it('causes one warning in the drop-in class, even beside an instance without it', async () => {
