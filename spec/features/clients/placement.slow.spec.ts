@@ -74,6 +74,8 @@ describe('The place of a lock that is created from a client', () => {
   async function placeOfClient(name: string, client: Client): Promise<string> {
     const key = randomUUID();
     const set = name === 'redis3' ? promisify(client.set.bind(client)) : client.set.bind(client);
+    // ioredis 4 and 5 send a command that was queued during a reconnection to the database of their options.
+    await until(() => client.status?.includes('connect') !== true, 'the client has connected');
     // Some clients reject a command while they reconnect.
     await until(() => Promise.resolve(set(key, '1')).then(Boolean, () => false), 'the client has written its key');
     return placeOf(key);

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 /** The members of all packages' clients that the specs use. The packages' own types are incompatible. */
 export interface Client extends NodeJS.EventEmitter {
   readonly options: { url: string; port: number; socket: { port: number } };
+  readonly status?: string;
   readonly isOpen?: boolean;
   connect(): Promise<unknown>;
   duplicate(overrides?: object): Client;
