@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { Redis } from 'ioredis';
 import { stub } from 'sinon';
 import { type RedisClient, RedisLock } from '../../../lib';
 import { RedisServer } from '../../support/RedisServer';
@@ -71,6 +72,13 @@ describe('A client that has selected another database', () => {
     await until(() => sendCommand.callCount > 1, 'the client has been asked twice');
 
     expect(warnings.join()).not.to.include('CLIENT INFO');
+  });
+
+  it('locks in database 0, without a warning, if its db is NaN', async () => {
+    const client = new Redis(url, { db: NaN, lazyConnect: true });
+
+    expect(await databasesUsedBy(client)).to.deep.equal(['db0']);
+    expect(warnings).to.deep.equal([]);
   });
 
   it('locks in that database with redis4 in legacy mode', async () => {

@@ -73,7 +73,6 @@ const IOREDIS: Record<string, Way> = {
   },
   'frozen options with text': { make: ({ create, port }) => create(Object.freeze({ host, port: `${port}`, db: '2' })) },
   'socket options that are meant for redis': { make: ({ create, url }) => create(url, { socket: { noDelay: true } }) },
-  'a db of NaN': { make: ({ create, url }) => create(url, { db: NaN }) },
   'shared options': {
     make: ({ create, url, otherUrl }) => {
       const options = { db: 2, lazyConnect: true };
