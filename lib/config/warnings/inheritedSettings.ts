@@ -3,6 +3,7 @@
  * class, and what an object inherits from its defaults. Applying them would move the locks away from those of running
  * processes.
  */
+import { types } from 'node:util';
 import { isRedisClient } from '../../contract/ConfigParams';
 import { printable } from '../../contract/printable';
 import { ADDRESS_KEYS, type ConnectionConfig, SERVER_LIST_KEYS } from '../ConnectionConfig';
@@ -55,7 +56,9 @@ export function inheritedSettingWarnings(
     const effect = effectWith([[key, value]]);
     if (effect !== null) return effect !== effectOf(actual);
     // An invalid value, such as an HTTP `url` or a `db` that is an ORM, is not meant for the lock.
-    return KEY_SPACE_NAMES.includes(lastNameOf(key)) && typeof value !== 'object' && value !== actual.options.keyPrefix;
+    if (!KEY_SPACE_NAMES.includes(lastNameOf(key)) || typeof value === 'object') return false;
+    // The application may have built its `key_prefix` from this value, and removing it would then move the locks.
+    return typeof value !== 'string' || !actual.options.keyPrefix.includes(value);
   };
   return unseen.filter(makesDifference).map(([key]) => {
     const movesLocks = SECTION_KEY.test(key) || PLACE_NAMES.includes(lastNameOf(key));
@@ -84,6 +87,7 @@ function findUnseen(section: unknown, prefix: string, given: Section, isSeen = t
   if (typeof section !== 'object' || section === null || isRedisClient(section)) return [];
   return [...new Set(propertyNames(section))].flatMap((name): readonly Setting[] => {
     const key = prefix + name;
+    if (belongsToApplication(key, given)) return [];
     const isRead = isSeen && isVisible(section, name);
     const isSection = SECTION_KEY.test(key);
     // Inherited options are tried one by one. An inherited connection is tried whole, as its parts are invalid alone.
@@ -93,6 +97,16 @@ function findUnseen(section: unknown, prefix: string, given: Section, isSeen = t
     const value = valueOf(section, name);
     return value === null ? [] : [[key, value]];
   });
+}
+
+/**
+ * Beside a section of connections, a top-level database is that of the application. Its getter may connect on first
+ * use, which would keep a script from exiting.
+ */
+function belongsToApplication(key: string, given: Section): boolean {
+  return (
+    ['db', 'database'].includes(key) && ['connection', 'connections'].some((name) => given.hasValueAtOrBelow(name))
+  );
 }
 
 /** Includes the names of all prototypes except `Object.prototype`, which may be that of another realm. */
@@ -106,6 +120,8 @@ function propertyNames(object: object | null): readonly string[] {
 function valueOf(section: object, name: string): unknown {
   try {
     const value: unknown = Reflect.get(section, name);
+    // Nobody else may be waiting for a getter's promise, so its rejection would end the process.
+    if (types.isPromise(value)) value.catch(() => {});
     return typeof value === 'function' ? null : (value ?? null);
   } catch {
     return null;

@@ -38,7 +38,9 @@ describe('A setting that is inherited or a getter of a class', () => {
     ['a further master', { connections: inherit({ b: 'redis://b' }, { a: uri }) }, ['connections.b']],
     ['all masters', inherit({ connections: [uri] }), ['connections']],
     ['discovery', { connection: inherit({ db: 2 }, { discovery_key: 'k' }) }, ['connection.db']],
-    ['misplaced settings', inherit({ db: 3, keyPrefix: 'x' }, { connections: uri }), ['db', 'keyPrefix']],
+    ['misplaced settings', inherit({ db: 3, keyPrefix: 'x' }, { connections: uri }), ['keyPrefix']],
+    ['a database among the options', uri, ['options.db'], inherit({ db: 3 })],
+    ['a part of the prefix in use', inherit({ keyPrefix: 'shop:' }, { uri }), [], { key_prefix: 'shop:locks:' }],
     ['an overridden default', uri, [], inherit({ key_prefix: 'other:' }, prefixed)],
     ['default values', inherit({ db: 0, port: 6379, tls: undefined }, { host }), []],
     ['parts of the URI', inherit({ host, port: 7000, db: 2 }, { uri }), []],
@@ -72,6 +74,19 @@ describe('A setting that is inherited or a getter of a class', () => {
     let readCount = 0;
     parseConfig(inherit(Object.defineProperty({}, 'mailer', { get: () => (readCount += 1) }), { host }));
     expect(readCount).to.equal(0);
+  });
+
+  it("is not read if it is the application's database, which a getter may connect to", () => {
+    const get = spy();
+    for (const own of [{ connections: uri }, { connection: { host } }])
+      parseConfig(inherit(Object.defineProperty({}, 'db', { get }), own));
+    expect(get.callCount).to.equal(0);
+  });
+
+  it('causes no unhandled rejection if it is a promise', async () => {
+    const get = (): Promise<never> => Promise.reject(new Error('DATABASE_URL is not set'));
+    expect(parseConfig(inherit(Object.defineProperty({}, 'db', { get }), { host })).warnings).to.deep.equal([]);
+    await new Promise((resolve) => setImmediate(resolve));
   });
 
   it('is not read again if it has supplied a client, because it may create one each time', () => {
