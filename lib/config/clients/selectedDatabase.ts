@@ -80,8 +80,8 @@ function parameterWarning(
   if (Number(named) === db) return null;
   return (
     `The client in ${printable(path)} ignores ?db=${named} in its URL, so this lock uses database ${db}, and does ` +
-    'not exclude a process that passes the URL itself. Remove the parameter, and name the database in the path, as in ' +
-    `redis://host:port/${db}. That moves the locks of such a process. ${STOP_FIRST}`
+    'not exclude a process that passes the URL itself. Remove the parameter, and name the database in the path, ' +
+    `as in redis://host:port/${db}. That moves the locks of such a process. ${STOP_FIRST}`
   );
 }
 
