@@ -9,12 +9,8 @@ import { FOREIGN_NAMES } from './warnings/spelling';
  * Returns the advice for an error about a setting, given the way to apply it. Running processes may be ignoring the
  * setting. Applying a database, a port or a prefix in a rolling update would then give a key two holders.
  */
-export function safeAdvice(
-  name: string,
-  remedy: string,
-  movesLocks = ['db', 'port', 'key_prefix'].includes(name),
-): string {
-  if (!movesLocks) return `To apply it, ${remedy}`;
+export function safeAdvice(name: string, remedy: string): string {
+  if (!['db', 'port', 'key_prefix'].includes(name)) return `To apply it, ${remedy}`;
   return (
     'If running processes have this setting too, ' +
     `remove it, because applying it would move the locks away from theirs. Otherwise, ${remedy}`

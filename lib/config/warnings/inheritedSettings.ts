@@ -6,9 +6,9 @@
 import { types } from 'node:util';
 import { isRedisClient } from '../../contract/ConfigParams';
 import { printable } from '../../contract/printable';
+import { STOP_FIRST } from '../../contract/remedies';
 import { ADDRESS_KEYS, type ConnectionConfig, SERVER_LIST_KEYS } from '../ConnectionConfig';
 import { KNOWN_OPTIONS, type LockOptions } from '../LockOptions';
-import { safeAdvice } from '../malformedSettings';
 import { Section } from '../Section';
 
 /** These choose the keys. The parser rejects them in the wrong section, unless they repeat what is in use. */
@@ -19,6 +19,10 @@ const PLACE_NAMES = [...KEY_SPACE_NAMES, ...ADDRESS_KEYS, ...SERVER_LIST_KEYS, '
 const NAMES = new Set([...PLACE_NAMES, ...KNOWN_OPTIONS, 'tls', 'ssl']);
 
 const SECTION_KEY = /^(?:options|socket|connections|(?:connection|connections\.[^.]+)(?:\.socket)?)$/;
+
+const MOVES_LOCKS =
+  'That would move the locks, and so would removing it if the application builds another setting from it. ' +
+  STOP_FIRST;
 
 interface Parsed {
   readonly options: LockOptions;
@@ -62,7 +66,7 @@ export function inheritedSettingWarnings(
   };
   return unseen.filter(makesDifference).map(([key]) => {
     const movesLocks = SECTION_KEY.test(key) || PLACE_NAMES.includes(lastNameOf(key));
-    const advice = safeAdvice(key, 'set it directly in a plain object', movesLocks);
+    const advice = `To apply it, set it directly in a plain object${movesLocks ? `. ${MOVES_LOCKS}` : ''}`;
     return `${printable(key)} is ignored because it or its section is inherited, or is a getter of a class. ${advice}`;
   });
 }
@@ -87,7 +91,7 @@ function findUnseen(section: unknown, prefix: string, given: Section, isSeen = t
   if (typeof section !== 'object' || section === null || isRedisClient(section)) return [];
   return [...new Set(propertyNames(section))].flatMap((name): readonly Setting[] => {
     const key = prefix + name;
-    if (belongsToApplication(key, given)) return [];
+    if (belongsToApplication(key, given) && isGetter(section, name)) return [];
     const isRead = isSeen && isVisible(section, name);
     const isSection = SECTION_KEY.test(key);
     // Inherited options are tried one by one. An inherited connection is tried whole, as its parts are invalid alone.
@@ -100,13 +104,20 @@ function findUnseen(section: unknown, prefix: string, given: Section, isSeen = t
 }
 
 /**
- * Beside a section of connections, a top-level database is that of the application. Its getter may connect on first
- * use, which would keep a script from exiting.
+ * Beside a section of connections, a top-level database, socket or cluster is that of the application. Its getter may
+ * connect on first use, which would keep a script from exiting.
  */
 function belongsToApplication(key: string, given: Section): boolean {
   return (
-    ['db', 'database'].includes(key) && ['connection', 'connections'].some((name) => given.hasValueAtOrBelow(name))
+    ['db', 'database', 'socket', 'cluster'].includes(key) &&
+    ['connection', 'connections'].some((name) => given.hasValueAtOrBelow(name))
   );
+}
+
+function isGetter(object: object | null, name: string): boolean {
+  if (object === null) return false;
+  const descriptor = Object.getOwnPropertyDescriptor(object, name);
+  return descriptor ? 'get' in descriptor : isGetter(Object.getPrototypeOf(object) as object | null, name);
 }
 
 /** Includes the names of all prototypes except `Object.prototype`, which may be that of another realm. */

@@ -3,6 +3,7 @@ import { Redis } from 'ioredis';
 import { spy } from 'sinon';
 import { ConfigParams, Redlock } from '../../../lib';
 import { parseConfig } from '../../../lib/config/LockConfig';
+import { STOP_FIRST } from '../../../lib/contract/remedies';
 import { existsOnAll, GENEROUS_TIMEOUTS, useMasters } from '../../support/locks';
 
 const inherit = (defaults: object, own: object = {}): object => Object.assign(Object.create(defaults) as object, own);
@@ -38,7 +39,7 @@ describe('A setting that is inherited or a getter of a class', () => {
     ['a further master', { connections: inherit({ b: 'redis://b' }, { a: uri }) }, ['connections.b']],
     ['all masters', inherit({ connections: [uri] }), ['connections']],
     ['discovery', { connection: inherit({ db: 2 }, { discovery_key: 'k' }) }, ['connection.db']],
-    ['misplaced settings', inherit({ db: 3, keyPrefix: 'x' }, { connections: uri }), ['keyPrefix']],
+    ['misplaced settings', inherit({ db: 3, keyPrefix: 'x' }, { connections: uri }), ['db', 'keyPrefix']],
     ['a database among the options', uri, ['options.db'], inherit({ db: 3 })],
     ['a part of the prefix in use', inherit({ keyPrefix: 'shop:' }, { uri }), [], { key_prefix: 'shop:locks:' }],
     ['an overridden default', uri, [], inherit({ key_prefix: 'other:' }, prefixed)],
@@ -76,11 +77,24 @@ describe('A setting that is inherited or a getter of a class', () => {
     expect(readCount).to.equal(0);
   });
 
-  it("is not read if it is the application's database, which a getter may connect to", () => {
+  it("is not read if it is the application's database, socket or cluster, which a getter may connect to", () => {
     const get = spy();
     for (const own of [{ connections: uri }, { connection: { host } }])
-      parseConfig(inherit(Object.defineProperty({}, 'db', { get }), own));
+      for (const name of ['db', 'database', 'socket', 'cluster'])
+        parseConfig(inherit(Object.defineProperty({}, name, { get }), own));
     expect(get.callCount).to.equal(0);
+  });
+
+  it('is read if it is a getter of the database beside an address', () => {
+    const connection = inherit(Object.defineProperty({}, 'db', { get: () => 2 }), { host });
+    expect(namesIn(parseConfig(connection).warnings)).to.deep.equal(['db']);
+    expect(namesIn(parseConfig({ connection }).warnings)).to.deep.equal(['connection.db']);
+  });
+
+  it('is not called safe to remove, because the application may have built its client from it', () => {
+    const options = new Options();
+    const client = new Redis({ host, keyPrefix: options.key_prefix, lazyConnect: true });
+    expect(parseConfig(client, options).warnings.join()).to.include('so would removing it').and.include(STOP_FIRST);
   });
 
   it('causes no unhandled rejection if it is a promise', async () => {
