@@ -67,22 +67,7 @@ export async function selectedDatabase(
     `The client in ${path} was created for database ${fallback} but has selected database ${db}, so the lock uses ` +
     `database ${db}. Earlier releases of this library use database ${fallback} for this client and do not see these ` +
     `locks, so stop any process that still runs one. To remove this warning, create the client for database ${db}`;
-  return { db, warning: db === fallback ? parameterWarning(client, path, db) : warning };
-}
-
-/** `redis` ignores `?db=` in its URL, but a lock that is given the same URL applies it, as `ioredis` does. */
-function parameterWarning(
-  { options }: { readonly options?: { readonly url?: string } },
-  path: string,
-  db: number,
-): string | null {
-  const [, named = db] = /[?&]db=(\d+)(?:&[^@]*)?$/.exec(options?.url ?? '') ?? [];
-  if (Number(named) === db) return null;
-  return (
-    `The client in ${printable(path)} ignores ?db=${named} in its URL, so this lock uses database ${db}, and does ` +
-    'not exclude a process that passes the URL itself. Remove the parameter, and name the database in the path, ' +
-    `as in redis://host:port/${db}. That moves the locks of such a process. ${STOP_FIRST}`
-  );
+  return { db, warning: db === fallback ? null : warning };
 }
 
 /** A cluster of Valkey 9 can have several databases. Following the client would move the locks of running processes. */

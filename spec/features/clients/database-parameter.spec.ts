@@ -1,25 +1,43 @@
 import { expect } from 'chai';
 import { createClient } from 'redis';
+import { readConnection } from '../../../lib/config/ConnectionConfig';
+import { parseConfig } from '../../../lib/config/LockConfig';
+import { Section } from '../../../lib/config/Section';
+import { discoveredSettingWarnings } from '../../../lib/config/warnings/unreadSettings';
 import { collectWarnings, LONG, useLocks, useMasters } from '../../support/locks';
 
-describe('A client of redis whose URL has the parameter db, which that package ignores', () => {
+describe('A URI with the parameter db, which a client of redis ignores', () => {
   const locks = useLocks();
   const masters = useMasters(1);
+  const mentionsParameter = (warnings: readonly string[]): boolean => warnings.some((text) => text.includes('?db='));
 
-  for (const [suffix, isShared] of [
-    ['?db=3', false],
-    ['/3?db=3', true],
-    ['/3', true],
-    ['', true],
+  for (const [ofClient, ofLock, isShared] of [
+    ['?db=3', '?db=3', false],
+    ['?db=3', '/?family=4&db=3', false],
+    ['?db=3', '/0', true],
+    ['?db=0', '?db=0', true],
+    ['/3?db=3', '/3?db=3', true],
+    ['/3', '/3', true],
   ] as const) {
-    it(`${isShared ? 'excludes' : 'warns that it does not exclude'} a lock on the URL that ends in "${suffix}"`, async () => {
-      const url = `${masters[0]?.uri}${suffix}`;
-      const warnings: string[] = [];
-      const fromClient = await locks.open({ connection: createClient({ url }) }, collectWarnings(warnings));
+    it(`${isShared ? 'shares the locks' : 'causes a warning'} if the client has ${ofClient} and the lock ${ofLock}`, async () => {
+      const [clientWarnings, warnings]: [string[], string[]] = [[], []];
+      const connection = createClient({ url: `${masters[0]?.uri}${ofClient}` });
+      const fromClient = await locks.open({ connection }, collectWarnings(clientWarnings));
+      const fromUri = await locks.open({ url: `${masters[0]?.uri}${ofLock}` }, collectWarnings(warnings));
       await fromClient.acquireLock(null, 'key', LONG);
 
-      expect(await (await locks.open({ url })).tryAcquireLock(null, 'key', LONG)).to.equal(!isShared);
-      expect(warnings.some((text) => text.includes('?db='))).to.equal(!isShared);
+      expect(await fromUri.tryAcquireLock(null, 'key', LONG)).to.equal(!isShared);
+      expect([clientWarnings, warnings].map(mentionsParameter)).to.deep.equal([false, !isShared]);
     });
   }
+
+  it('causes a warning in a result of discovery', () => {
+    const result = Section.from({ uri: 'redis://a?db=3' }, 'connection');
+    expect(discoveredSettingWarnings(readConnection(result), result)).to.satisfy(mentionsParameter);
+  });
+
+  it('causes no warning for a socket, for Sentinels, or if the database is a separate setting', () => {
+    for (const config of ['unix:///a.sock?db=3', 'redis+sentinel://a/m?db=3', { uri: 'redis://a?family=4', db: 3 }])
+      expect(parseConfig(config).warnings).to.deep.equal([]);
+  });
 });
