@@ -13,6 +13,8 @@ describe('A credential function that fails while the lock opens', () => {
     ['a SyntaxError', syntaxError, 'SyntaxError'],
     ['a wrapped SyntaxError', new Error(`No secret: ${syntaxError.message}`, { cause: syntaxError }), 'SyntaxError'],
     ['an error of a YAML parser', Object.assign(new Error('1 | hunter2'), { name: 'YAMLException' }), 'YAMLException'],
+    ['its own description of a SyntaxError', new Error('the file is damaged', { cause: syntaxError }), 'is damaged'],
+    ['a SyntaxError with a cause', new SyntaxError('hunter2', { cause: new Error('other') }), 'SyntaxError'],
     ['another error', new Error('the vault is sealed'), 'the vault is sealed'],
   ] as const) {
     it(`gives the caller ${title}, and loggers and tracers the cause without the secret`, async () => {
