@@ -12,7 +12,8 @@ import { KNOWN_OPTIONS, type LockOptions } from '../LockOptions';
 import { Section } from '../Section';
 
 /** These choose the keys. The parser rejects them in the wrong section, unless they repeat what is in use. */
-const KEY_SPACE_NAMES = ['db', 'database', 'key_prefix', 'keyPrefix'];
+const DATABASE_NAMES = ['db', 'database'];
+const KEY_SPACE_NAMES = [...DATABASE_NAMES, 'key_prefix', 'keyPrefix'];
 const PLACE_NAMES = [...KEY_SPACE_NAMES, ...ADDRESS_KEYS, ...SERVER_LIST_KEYS, 'discovery_key', 'path'];
 
 /** No other getter is called, because it belongs to the application. A missing password causes an error of its own. */
@@ -59,16 +60,23 @@ export function inheritedSettingWarnings(
   const makesDifference = ([key, value]: Setting): boolean => {
     const effect = effectWith([[key, value]]);
     if (effect !== null) return effect !== effectOf(actual);
-    // An invalid value, such as an HTTP `url` or a `db` that is an ORM, is not meant for the lock.
-    if (!KEY_SPACE_NAMES.includes(lastNameOf(key)) || typeof value === 'object') return false;
+    // An invalid value, such as an HTTP `url`, is not meant for the lock.
+    if (!KEY_SPACE_NAMES.includes(lastNameOf(key))) return false;
     // The application may have built its `key_prefix` from this value, and removing it would then move the locks.
     return typeof value !== 'string' || !actual.options.keyPrefix.includes(value);
   };
-  return unseen.filter(makesDifference).map(([key]) => {
-    const movesLocks = SECTION_KEY.test(key) || PLACE_NAMES.includes(lastNameOf(key));
-    const advice = `To apply it, set it directly in a plain object${movesLocks ? `. ${MOVES_LOCKS}` : ''}`;
-    return `${printable(key)} is ignored because it or its section is inherited, or is a getter of a class. ${advice}`;
-  });
+  const reason = 'it or its section is inherited, or is a getter of a class';
+  return unseen
+    .filter(makesDifference)
+    .map(([key]) => `${printable(key)} is ignored because ${reason}. ${adviceFor(key)}`);
+}
+
+/** Names the section of a database or a prefix, because the parser would refuse one that stays in a wrong section. */
+function adviceFor(key: string): string {
+  const name = lastNameOf(key);
+  const place = DATABASE_NAMES.includes(name) ? 'in each connection or its URI' : 'as options.key_prefix';
+  const remedy = `To apply it, set it directly in a plain object${KEY_SPACE_NAMES.includes(name) ? `, ${place}` : ''}`;
+  return SECTION_KEY.test(key) || PLACE_NAMES.includes(name) ? `${remedy}. ${MOVES_LOCKS}` : remedy;
 }
 
 /** The names of the options that `{ ...options }` lacks. */
@@ -91,7 +99,7 @@ function findUnseen(section: unknown, prefix: string, given: Section, isSeen = t
   if (typeof section !== 'object' || section === null || isRedisClient(section)) return [];
   return [...new Set(propertyNames(section))].flatMap((name): readonly Setting[] => {
     const key = prefix + name;
-    if (belongsToApplication(key, given) && isGetter(section, name)) return [];
+    if (belongsToApplication(key, given) && !isPlainValue(section, name)) return [];
     const isRead = isSeen && isVisible(section, name);
     const isSection = SECTION_KEY.test(key);
     // Inherited options are tried one by one. An inherited connection is tried whole, as its parts are invalid alone.
@@ -99,7 +107,9 @@ function findUnseen(section: unknown, prefix: string, given: Section, isSeen = t
     // The parser does see an inherited section that contains a logger or a client.
     if (isRead || !(isSection || NAMES.has(lastNameOf(key))) || given.hasValueAtOrBelow(key)) return [];
     const value = valueOf(section, name);
-    return value === null ? [] : [[key, value]];
+    // A `db` that is an object may be an ORM, whose getters the parser would call.
+    const isForeign = typeof value === 'object' && KEY_SPACE_NAMES.includes(lastNameOf(key));
+    return value === null || isForeign ? [] : [[key, value]];
   });
 }
 
@@ -109,15 +119,17 @@ function findUnseen(section: unknown, prefix: string, given: Section, isSeen = t
  */
 function belongsToApplication(key: string, given: Section): boolean {
   return (
-    ['db', 'database', 'socket', 'cluster'].includes(key) &&
+    [...DATABASE_NAMES, 'socket', 'cluster'].includes(key) &&
     ['connection', 'connections'].some((name) => given.hasValueAtOrBelow(name))
   );
 }
 
-function isGetter(object: object | null, name: string): boolean {
+/** Whether a property is a number or a string, as far as that can be told without calling a getter. */
+function isPlainValue(object: object | null, name: string): boolean {
   if (object === null) return false;
   const descriptor = Object.getOwnPropertyDescriptor(object, name);
-  return descriptor ? 'get' in descriptor : isGetter(Object.getPrototypeOf(object) as object | null, name);
+  if (descriptor === undefined) return isPlainValue(Object.getPrototypeOf(object) as object | null, name);
+  return ['number', 'string'].includes(typeof descriptor.value);
 }
 
 /** Includes the names of all prototypes except `Object.prototype`, which may be that of another realm. */

@@ -85,6 +85,20 @@ describe('A setting that is inherited or a getter of a class', () => {
     expect(get.callCount).to.equal(0);
   });
 
+  it("leaves the members of the application's database alone", () => {
+    const get = spy();
+    const db = Object.defineProperty({}, 'pool', { get, enumerable: true });
+    parseConfig(inherit({ db }, { host }));
+    parseConfig(inherit({ db, socket: db, cluster: db }, { connections: uri }));
+    expect(get.callCount).to.equal(0);
+  });
+
+  it('has advice that names the right section, because the parser would refuse it in a wrong one', () => {
+    const [ofDatabase, ofPrefix] = parseConfig(inherit({ db: '3', keyPrefix: 'x' }, { connections: uri })).warnings;
+    expect(ofDatabase).to.include('in each connection or its URI');
+    expect(ofPrefix).to.include('as options.key_prefix');
+  });
+
   it('is read if it is a getter of the database beside an address', () => {
     const connection = inherit(Object.defineProperty({}, 'db', { get: () => 2 }), { host });
     expect(namesIn(parseConfig(connection).warnings)).to.deep.equal(['db']);
