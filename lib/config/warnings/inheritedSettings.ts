@@ -11,8 +11,8 @@ import { ADDRESS_KEYS, type ConnectionConfig, SERVER_LIST_KEYS } from '../Connec
 import { KNOWN_OPTIONS, type LockOptions } from '../LockOptions';
 import { Section } from '../Section';
 
-/** These choose the keys. The parser rejects them in the wrong section, unless they repeat what is in use. */
 const DATABASE_NAMES = ['db', 'database'];
+/** These choose the keys. The parser rejects them in the wrong section, unless they repeat what is in use. */
 const KEY_SPACE_NAMES = [...DATABASE_NAMES, 'key_prefix', 'keyPrefix'];
 const PLACE_NAMES = [...KEY_SPACE_NAMES, ...ADDRESS_KEYS, ...SERVER_LIST_KEYS, 'discovery_key', 'path'];
 
