@@ -99,6 +99,7 @@ function findUnseen(section: unknown, prefix: string, given: Section, isSeen = t
   if (typeof section !== 'object' || section === null || isRedisClient(section)) return [];
   return [...new Set(propertyNames(section))].flatMap((name): readonly Setting[] => {
     const key = prefix + name;
+    // An inherited `db: 3` is probably meant for the lock even beside the connections, and reading it runs no code.
     if (belongsToApplication(key, given) && !isPlainValue(section, name)) return [];
     const isRead = isSeen && isVisible(section, name);
     const isSection = SECTION_KEY.test(key);
