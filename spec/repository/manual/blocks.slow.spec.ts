@@ -5,12 +5,10 @@ import { ConfigParams, DefaultRedlockFactory, Descriptor, References } from '../
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { GUARD_KEY } from '../../../lib/protocol/constants';
 import { addressesOf } from '../../support/locks';
-import { RedisCluster } from '../../support/cluster/RedisCluster';
 import type { Master } from '../../support/Master';
-import { SentinelServer } from '../../support/SentinelServer';
-import { startMasters } from '../../support/masters';
 import { blockWith, completed } from './fragments';
 import { Programs } from './programs';
+import { ReaderServers } from './ReaderServers';
 import { blocksOf, EXAMPLES, USER_PAGES, type Block } from '../../support/pages';
 
 /** The blocks that this file does not run, keyed by their first line, with the reason or the spec that covers them. */
@@ -61,7 +59,7 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
 
 /** Quotations are left out, because the files that they come from are run, and quotations.spec.ts compares the two. */
 const printed = USER_PAGES.flatMap(blocksOf).filter(({ quotedFrom }) => quotedFrom === undefined);
-const blocks = [...printed.map(completed), ...EXAMPLES];
+const blocks = [...printed.map((block) => completed(block, 6381)), ...EXAMPLES];
 const firstLineOf = ({ text }: Block): string => text.split('\n')[0] ?? '';
 const isIn = (language: string) => (block: Block) => block.language === language;
 
@@ -84,43 +82,23 @@ function allowedErrors({ text }: Block): RegExp {
 
 describe('The code in the documentation', function () {
   this.timeout(300_000);
+  let servers: ReaderServers;
   let masters: readonly Master[] = [];
-  let sentinels: readonly SentinelServer[] = [];
-  let cluster: RedisCluster;
   let programs: Programs;
 
   before(async () => {
     programs = new Programs();
-    masters = await startMasters(3);
-    const names = ['locks-a', 'locks-b', 'locks-c'] as const;
-    const watched = masters.map(({ port }, index) => ({ name: names[index] ?? '', port, quorum: 2 }));
-    const settings = ['requirepass of-the-sentinels'];
-    sentinels = await Promise.all(names.map(() => SentinelServer.start(watched, settings)));
-    cluster = await RedisCluster.start();
-    programs.build(blocks.filter(isProgram).map(withTestPorts));
+    servers = await ReaderServers.start();
+    masters = [...servers.masters, ...servers.groupMasters];
+    programs.build(blocks.filter(isProgram).map((block) => servers.withTestPorts(block)));
   });
   beforeEach(async () => {
     await Promise.all(masters.map((master) => master.command('FLUSHALL')));
   });
   after(async () => {
     programs.remove();
-    await Promise.all(sentinels.map((sentinel) => sentinel.stop()));
-    await Promise.all(masters.map((master) => master.stop()));
-    await cluster.stop();
+    await servers.stop();
   });
-
-  /**
-   * Replaces the ports in a block with those of the test servers. The documentation uses 6379 for a single server, and counts up
-   * from 6381 for masters, from 26381 for Sentinels and from 7001 for cluster nodes.
-   */
-  const withTestPorts = (block: Block): Block => {
-    const text = block.text.replace(/\b(?:63|263|70)\d\d\b/g, (port) => {
-      const node = cluster.nodes[Number(port) - 7001];
-      const server = masters[port === '6379' ? 0 : Number(port) - 6381] ?? sentinels[Number(port) - 26381] ?? node;
-      return String(server?.port ?? expect.fail(`no server of this run has the port ${port}`));
-    });
-    return { ...block, text };
-  };
 
   it('is run by specs, or listed with a reason', () => {
     const left = blocks.filter((block) => block.language !== 'ts' && block.language !== 'yaml');
@@ -172,7 +150,7 @@ describe('The code in the documentation', function () {
 
   for (const block of blocks.filter(isIn('yaml'))) {
     it(`in ${block.file}:${block.line} configures a lock on three masters without a warning`, async () => {
-      const entries = parse(withTestPorts(block).text) as { readonly descriptor: string }[];
+      const entries = parse(servers.withTestPorts(block).text) as { readonly descriptor: string }[];
       expect(entries).to.have.lengthOf(1);
       for (const entry of entries) {
         const config = ConfigParams.fromValue(entry);
@@ -193,7 +171,7 @@ describe('The code in the documentation', function () {
   }
 
   function directory(): References {
-    const connections = addressesOf(masters).map((address) => ConfigParams.fromValue(address));
+    const connections = addressesOf(servers.masters).map((address) => ConfigParams.fromValue(address));
     const known = <T>(key: string, value: T): T | null => (key === 'lock-masters' ? value : null);
     // A master without a password accepts any.
     const credential = ConfigParams.fromTuples('username', 'default', 'password', 'sesame');

@@ -29,8 +29,10 @@ export const blockWith = (file: string, text: string): Block =>
 /**
  * Adds what a `ts` block takes for granted unless it imports the package itself: the exports that it uses, `sleep`, and a `lock`
  * that is closed at the end. The additions start on the block's first line, so that compiler errors name the right line.
+ *
+ * @param port that of the server for the added `lock`
  */
-export function completed(block: Block): Block {
+export function completed(block: Block, port = 6379): Block {
   const { language, text } = block;
   if (language !== 'ts' || text.includes(`from '${PACKAGE}'`)) return block;
   const calls = (name: string): boolean => new RegExp(`\\b${name}\\(`).test(text);
@@ -38,7 +40,7 @@ export function completed(block: Block): Block {
   const head = [
     `import { ${[...names].join(', ')} } from '${PACKAGE}';`,
     calls('sleep') ? "import { setTimeout as sleep } from 'node:timers/promises';" : '',
-    text.includes('const lock =') ? '' : "const lock = new RedisLock('redis://127.0.0.1:6379');",
+    text.includes('const lock =') ? '' : `const lock = new RedisLock('redis://127.0.0.1:${port}');`,
   ];
   return { ...block, text: `${head.join(' ')} ${text}\n${runsUntilSignal(block) ? '' : 'await lock.close();'}` };
 }

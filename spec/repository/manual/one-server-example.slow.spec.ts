@@ -4,7 +4,7 @@ import { RedisServer } from '../../support/RedisServer';
 import { blocksOf, README } from '../../support/pages';
 import { Programs } from './programs';
 
-describe("The README's example on one server", function () {
+describe("The README's example of withLock, given one server,", function () {
   this.timeout(300_000);
   let server: RedisServer;
   let programs: Programs;
@@ -21,10 +21,7 @@ describe("The README's example on one server", function () {
   it('works again right after Redis has been stopped and started', async () => {
     const example =
       blocksOf(README).find(({ text }) => text.includes('withLock')) ?? expect.fail('the README has no example');
-    const text = example.text.replace(
-      "'redis://127.0.0.1:6379'",
-      `'${server.uri}', ${JSON.stringify(GENEROUS_TIMEOUTS)}`,
-    );
+    const text = example.text.replace(/'redis:[^']*'/, `'${server.uri}', ${JSON.stringify(GENEROUS_TIMEOUTS)}`);
     expect(text).to.include(server.uri);
     const block = { ...example, text };
     programs.build([block]);
