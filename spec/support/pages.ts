@@ -23,6 +23,9 @@ export const BENCHMARK = pageAt('spec/bench/README.md');
 /** The page for developers of the library. */
 export const CONTRIBUTING = pageAt('CONTRIBUTING.md');
 
+/** The tables that say where each rule of the protocol is enforced and tested. */
+export const RULES = pageAt('spec/repository/project/auditingMap.md');
+
 /** The README and the whole manual, including the pages for reviewers in docs/internals. */
 export const PAGES: readonly Page[] = [
   README,

@@ -9,6 +9,7 @@ import {
   PAGES,
   proseOf,
   ROOT,
+  RULES,
   USER_PAGES,
   type Page,
 } from '../../support/pages';
@@ -21,7 +22,7 @@ const SITE = REPOSITORY.replace(/github\.com\/(.+)\/(.+)/, '$1.github.io/$2/');
 /** The outside pages that the manual cites. A spec cannot check them, so each is listed here after it has been read. */
 const SOURCES: readonly string[] = ['https://etcd.io/docs/v3.5/learning/api_guarantees/'];
 
-const ALL: readonly Page[] = [...PAGES, CHANGELOG, CONTRIBUTING, BENCHMARK, ...filesOfLib(/\.md$/)];
+const ALL: readonly Page[] = [...PAGES, CHANGELOG, CONTRIBUTING, BENCHMARK, RULES, ...filesOfLib(/\.md$/)];
 
 function filesOfLib(pattern: RegExp): readonly Page[] {
   const names = readdirSync(join(ROOT, 'lib'), { recursive: true, encoding: 'utf8' });

@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import MarkdownIt from 'markdown-it';
-import { BENCHMARK, CHANGELOG, CONTRIBUTING, PAGES } from '../../support/pages';
+import { BENCHMARK, CHANGELOG, CONTRIBUTING, PAGES, RULES } from '../../support/pages';
 
 /** The rendered lines that show a pipe outside of code. The renderer consumes the pipes of an intact table. */
 function findBrokenRows(markdown: string): readonly string[] {
@@ -16,7 +16,7 @@ function findWrappedRows(markdown: string): readonly string[] {
 }
 
 describe('The rendered tables', () => {
-  for (const { file, text } of [...PAGES, BENCHMARK, CHANGELOG, CONTRIBUTING]) {
+  for (const { file, text } of [...PAGES, BENCHMARK, CHANGELOG, CONTRIBUTING, RULES]) {
     it(`of ${file} have all their rows`, () => {
       expect([...findBrokenRows(text), ...findWrappedRows(text)]).to.deep.equal([]);
     });

@@ -5,10 +5,10 @@ import { expect } from 'chai';
 import ts from 'typescript';
 import { CHANGED_RULES } from '../../verification/model/cases';
 import { DELIBERATE_FAULTS } from '../../simulation/deliberateFaults';
+import { pageAt, ROOT, RULES } from '../../support/pages';
 
-const ROOT = join(__dirname, '../../..');
 const LIB = join(ROOT, 'lib');
-const MAP = readFileSync(join(ROOT, 'docs', 'internals', 'auditing.md'), 'utf8');
+const MAP = [pageAt('docs/internals/auditing.md').text, RULES.text].join('\n');
 
 function matchesIn(text: string, pattern: RegExp): readonly string[] {
   return [...text.matchAll(pattern)].map(([, match = '']) => match);
