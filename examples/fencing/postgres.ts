@@ -6,16 +6,17 @@
 import type { Pool } from 'pg';
 import type { RedisLock } from 'pip-services4-redlock-node';
 
-/** Replaces the body of a report with `edit(body)`. No update is lost, even if the lease expires during `edit`. */
+/**
+ * Replaces the body of a report with `edit(body)`. No update is lost, even if the lease expires during `edit`.
+ * The row is claimed as it is read, because after a plain SELECT, the previous holder could still write.
+ */
 export function updateReport(
   lock: RedisLock,
   db: Pool,
   id: string,
   edit: (body: string) => string | Promise<string>,
 ): Promise<void> {
-  return lock.mutex(`reports/${id}`, { fencing: true }).withLock(async ({ fencingToken }) => {
-    // Claim the row while reading it. After a plain SELECT, the previous holder could still write, and our write would
-    // erase its update.
+  return lock.mutex(`reports/${id}`, { fencing: true, timeout: 5_000 }).withLock(async ({ fencingToken }) => {
     const claimed = await db.query<{ body: string }>(
       'UPDATE reports SET fence = $1 WHERE id = $2 AND fence <= $1 RETURNING body',
       [fencingToken, id],

@@ -1,4 +1,10 @@
-/** A complete OpenTelemetry setup, which prints its spans and metrics. docs/observability.md says what to install. */
+/**
+ * A complete OpenTelemetry setup, which prints its spans and metrics. Install the API and the SDK together, because the
+ * SDK may not accept the newest API:
+ *
+ *     npm install @opentelemetry/api@1.9 @opentelemetry/context-async-hooks@2 \
+ *       @opentelemetry/sdk-metrics@2 @opentelemetry/sdk-trace-base@2
+ */
 import { context, metrics, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { ConsoleMetricExporter, MeterProvider, PeriodicExportingMetricReader } from '@opentelemetry/sdk-metrics';

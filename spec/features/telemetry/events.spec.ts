@@ -11,7 +11,7 @@ import { useWording } from '../../support/wording';
 const expectWording = useWording(__filename);
 const PASSWORD = 'zzhunter2zz';
 
-const EVENTS = tableOf(PAGES, 'Event', 'Log level', 'Counter', 'Pip.Services tracer');
+const EVENTS = tableOf(PAGES, 'Event', 'Log level', 'Counter');
 const MEASUREMENTS = tableOf(PAGES, 'Metric', 'Method', 'Meaning');
 
 /** The key, address or fault by which to find the log message of each event, by counter name. */

@@ -54,7 +54,6 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
     'export REDLOCK_CONNECTIONS=redis://127.0.0.1:6381,redis://127.0.0.1:6382,redis://127.0.0.1:6383',
     'the specs of the command set this variable',
   ],
-  ['npm install @opentelemetry/api@1.9 @opentelemetry/context-async-hooks@2 \\', 'check:package installs these'],
 ]);
 
 /** Quotations are left out, because the files that they come from are run, and quotations.spec.ts compares the two. */

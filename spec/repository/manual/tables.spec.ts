@@ -18,7 +18,7 @@ describe('The documented error codes', () => {
 });
 
 describe('The documented events', () => {
-  const rows = tableOf(PAGES, 'Event', 'Log level', 'Counter', 'Pip.Services tracer');
+  const rows = tableOf(PAGES, 'Event', 'Log level', 'Counter');
   const namesIn = (text: string, pattern: RegExp): readonly string[] =>
     [...new Set([...text.matchAll(pattern)].map(([, name = '']) => name))].sort();
 

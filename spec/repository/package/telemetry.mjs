@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from './tarball.mjs';
 
-const manual = readFileSync(join(ROOT, 'docs', 'observability.md'), 'utf8');
+const example = readFileSync(join(ROOT, 'examples', 'platforms', 'opentelemetry.mjs'), 'utf8');
 
-/** The packages that the service needs, from the manual's command. They are installed together with the tarball. */
-export const TELEMETRY_PACKAGES = manual.match(/@opentelemetry\/[\w-]+@[\d.]+/g) ?? [];
+/** The packages that the service needs, from the example's command. They are installed together with the tarball. */
+export const TELEMETRY_PACKAGES = example.match(/@opentelemetry\/[\w-]+@[\d.]+/g) ?? [];
 
 /** An ES module that acquires a lock on the master whose URI is its first argument, and checks what was exported. */
 export const tracedService = (name) => `

@@ -1,4 +1,4 @@
-/** How the masters of a row are set up: without users, or as "Permissions" in docs/operations.md recommends. */
+/** How the masters of a row are set up: without users, or as "ACL users" in docs/connecting.md recommends. */
 
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
