@@ -65,11 +65,12 @@ describe('The table of error codes', () => {
   };
 
   for (const { Code: cell = '', Class: type = '' } of tableOf(PAGES, 'Code', 'Class', 'Cause', 'Remedy')) {
-    const [code = ''] = codeIn(cell);
-    it(`is right that ${code} is thrown as ${type}`, async () => {
-      const expected = Object.entries(exceptions).find(([name]) => name === type)?.[1];
-      const thrown: unknown = await causes[code]?.().catch((error: unknown) => error);
-      expect(thrown).to.be.instanceOf(expected).with.property('code', code);
-    });
+    for (const code of codeIn(cell)) {
+      it(`is right that ${code} is thrown as ${type}`, async () => {
+        const expected = Object.entries(exceptions).find(([name]) => name === type)?.[1];
+        const thrown: unknown = await causes[code]?.().catch((error: unknown) => error);
+        expect(thrown).to.be.instanceOf(expected).with.property('code', code);
+      });
+    }
   }
 });
