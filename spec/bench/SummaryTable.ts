@@ -1,4 +1,4 @@
-/** Collects the results of the summary's runs, and formats them as the table of docs/speed.md. */
+/** Collects the results of the summary's runs, and formats them as a table for docs/speed.md. */
 import { FEW_LANES, type Figures, LANES, median, ratioOf } from './measure';
 import { SERVICE_SIDES, type ServiceSide } from './messages';
 
@@ -14,7 +14,9 @@ const TITLES = {
   firstLock: 'ms to the first lock of a process, network',
   handOver: 'ms from a release until a waiting process has the lock',
   sectionsOf2: 'ms per critical section, 2 competing processes',
-  sectionsOf32: 'The same with 32 processes',
+  longestWaitOf2: 'ms of the longest wait, 2 competing processes',
+  sectionsOf32: 'ms per critical section, 32 competing processes',
+  longestWaitOf32: 'ms of the longest wait, 32 competing processes',
   masterPerLock: 'µs of master CPU per lock',
   masterPerWait: 'The same per second of waiting',
 } as const;
@@ -36,8 +38,13 @@ type Run = readonly Figures[];
 export class SummaryTable {
   readonly #results: { readonly scenario: Scenario; readonly masters: number; readonly run: Run }[] = [];
 
+  /** @param log receives each result as it is recorded, with the peers' figures and the digits that the table omits */
+  constructor(private readonly log: (line: string) => void = () => {}) {}
+
   record(scenario: Scenario, masters: number, run: Run): void {
     this.#results.push({ scenario, masters, run });
+    const figures = run.map(({ name, value, ratio }) => `${name} ${formatFigure(value)} (${ratio.toFixed(2)})`);
+    this.log(`  ${TITLES[scenario]}, ${masters} master(s): ${figures.join(', ')}`);
   }
 
   toMarkdown(): string {
@@ -59,7 +66,11 @@ export class SummaryTable {
  */
 function figureCell(runs: readonly Run[]): string {
   const values = runs.map((run) => (run[0] as Figures).value);
-  return median(values).toLocaleString('en-US', { maximumSignificantDigits: 3 });
+  return formatFigure(median(values));
+}
+
+function formatFigure(value: number): string {
+  return value.toLocaleString('en-US', { maximumSignificantDigits: 3 });
 }
 
 /** The median of the runs, with their range if they differ. It is empty if the peer takes no part in the scenario. */
@@ -72,7 +83,7 @@ function ratioCell(runs: readonly Run[], peer: ServiceSide): string {
   return formatRatio(median(ratios)) + (low === high ? '' : ` (${low} to ${high})`);
 }
 
-/** Ratios move by more than a tenth between machines, so a second decimal place is given only for the smallest. */
+/** Ratios move by more than a tenth between machines, so further decimal places are given only for the smallest. */
 function formatRatio(ratio: number): string {
-  return ratio.toFixed(ratio < 0.095 ? 2 : 1);
+  return ratio < 0.095 ? ratio.toPrecision(1) : ratio.toFixed(1);
 }

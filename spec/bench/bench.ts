@@ -2,20 +2,23 @@
  * `npm run bench`: measures this library against the `redlock` package, or with `--beside FOLDER` against another
  * version of itself. README.md in this folder describes the method.
  */
+import { cpus } from 'node:os';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { benchBeside } from './beside';
 import { benchCounts } from './counts';
 import { benchTraffic } from './firstLock';
-import { benchMasters, benchService, benchSummary } from './summary';
+import { benchContention, benchMasters, benchService, benchSummary } from './summary';
 
-const PARTS = ['summary', 'service', 'masters', 'traffic', 'counts'];
+const PARTS = ['summary', 'service', 'contention', 'masters', 'traffic', 'counts'];
 
 async function main(): Promise<void> {
   const { only, runs, rounds, seconds, beside } = readOptions();
+  console.log(`Node.js ${process.versions.node}, ${cpus().length} cores of ${cpus()[0]?.model}`);
   if (beside !== null) return benchBeside(beside, rounds, seconds * 1000, only ?? '');
   if (only === null || only === 'summary') await benchSummary(runs, rounds, seconds * 1000);
   if (only === 'service') await benchService(runs, rounds);
+  if (only === 'contention') await benchContention(runs, rounds, seconds * 1000);
   if (only === 'masters') await benchMasters(runs, rounds);
   if (only === null || only === 'traffic') await benchTraffic();
   if (only === 'counts') await benchCounts();

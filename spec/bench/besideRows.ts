@@ -9,7 +9,7 @@ import { byLease } from './leases';
 import { FEW_LANES, inFlight, LANES, median, sequential, type Contender, type Measured, type Row } from './measure';
 import { holdBusyKey, refusedLibrary } from './refused';
 import { acquireMany, cpuMsDuring, releaseMany } from './renewals';
-import { msPerSection } from './sections';
+import { runContest } from './sections';
 import { ServiceProcess } from './ServiceProcess';
 import { sharingRows } from './sharing';
 import { grow, type WorkerProcess } from './WorkerProcess';
@@ -124,7 +124,7 @@ function leaseRows(rounds: number): readonly Row[] {
     open: async (set: readonly Master[], version: string) => measured(await byLease(set, options, version), oneAtATime),
   }));
   const callback: Row = {
-    title: 'withLock around an empty callback, µs',
+    title: 'withLock around a check of its signal, µs',
     masters: 3,
     rounds,
     open: async (set, version) => measured(await withLock(set, version), oneAtATime),
@@ -209,7 +209,8 @@ function contentionRows(rounds: number, windowMs: number, workers: WorkerProcess
         masters: endpointsOf(set),
         version,
       } as const;
-      const measure = async (): Promise<number> => (await msPerSection({ ...workload, waiters, windowMs })) * 1000;
+      const measure = async (): Promise<number> =>
+        (await runContest({ ...workload, waiters, windowMs })).msPerSection * 1000;
       return Promise.resolve({ measure, close: () => Promise.resolve() });
     },
   }));

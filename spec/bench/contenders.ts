@@ -1,5 +1,6 @@
 /** Sets up the libraries for the acquire-and-release measurements. */
 import type { Endpoint } from './Endpoint';
+import assert from 'node:assert';
 import { join } from 'node:path';
 import { Redis, type RedisOptions } from 'ioredis';
 import { type LockOptions, Mutex, RedlockMutex } from 'redis-semaphore';
@@ -12,12 +13,15 @@ const TTL_MS = 10_000;
 
 type Options = NonNullable<library.RedisLockConfig['options']>;
 
-/** What is done while a lock is held. */
-type Work = () => Promise<void>;
+/**
+ * What is done while a lock is held. It must check the signal, as real callbacks do. This library creates a signal only
+ * when it is read, so a callback that ignored it would be spared a cost that `redlock` always pays.
+ */
+export type Work = (signal: Pick<AbortSignal, 'throwIfAborted'>) => Promise<void>;
 
 type ClientOptions = Pick<RedisOptions, 'enableAutoPipelining'>;
 
-const noWork: Work = async () => {};
+const checkSignal: Work = (signal) => Promise.resolve(signal.throwIfAborted());
 
 /** The directory of this version. */
 export const THIS_VERSION = join(__dirname, '../..');
@@ -67,12 +71,12 @@ export async function withLock(
   masters: readonly Endpoint[],
   version = THIS_VERSION,
   options: Options = {},
-  work = noWork,
+  work = checkSignal,
 ): Promise<Contender> {
   const lock = await openLock(masters, version, options);
   return {
     name: 'this library',
-    pair: (key) => lock.mutex(key, { ttl: TTL_MS }).withLock(work),
+    pair: (key) => lock.mutex(key, { ttl: TTL_MS }).withLock(({ signal }) => work(signal)),
     close: () => lock.close('bench'),
   };
 }
@@ -86,7 +90,11 @@ export function redlockAlone(masters: readonly Endpoint[]): Promise<Contender> {
 }
 
 /** The `redlock` package, through `using`. */
-export function redlockUsing(masters: readonly Endpoint[], work = noWork, options?: ClientOptions): Promise<Contender> {
+export function redlockUsing(
+  masters: readonly Endpoint[],
+  work = checkSignal,
+  options?: ClientOptions,
+): Promise<Contender> {
   return redlockWith(masters, (redlock, key) => redlock.using([key], TTL_MS, work), options);
 }
 
@@ -104,7 +112,8 @@ async function redlockWith(
 /**
  * The `redis-semaphore` package: its `Mutex` on one master, and its `RedlockMutex` on several.
  *
- * @param work if there is any, the lock is set up for renewal, like those of `withLock` and `using`
+ * @param work if there is any, the lock is set up for renewal, like those of `withLock` and `using`. The package
+ *   has no signal for a lost lock, so the check reads `isAcquired`
  */
 export async function redisSemaphore(masters: readonly Endpoint[], work?: Work): Promise<Contender> {
   const clients = await connectAll(masters);
@@ -114,7 +123,7 @@ export async function redisSemaphore(masters: readonly Endpoint[], work?: Work):
     pair: async (key) => {
       const mutex = semaphoreMutex(clients, key, options);
       await mutex.acquire();
-      if (work) await work();
+      if (work) await work({ throwIfAborted: () => assert(mutex.isAcquired) });
       await mutex.release();
     },
     close: () => closeAll(clients),

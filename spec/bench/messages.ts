@@ -40,8 +40,8 @@ export type Order =
 /** The reply to each kind of order. */
 export interface Replies {
   readonly open: null;
-  /** The number of critical sections that the worker completed. */
-  readonly contend: number;
+  /** The number of critical sections that the worker completed before the deadline, and its longest wait until then. */
+  readonly contend: { readonly sections: number; readonly longestWaitMs: number };
   readonly acquire: { readonly requestedMs: number; readonly heldMs: number };
   /** When the release started. */
   readonly release: number;

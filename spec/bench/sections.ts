@@ -15,13 +15,22 @@ export interface Workload extends Omit<Extract<Order, { kind: 'open' }>, 'kind'>
   readonly windowMs: number;
 }
 
-/** Runs the workload, and returns the average time from one critical section to the next. */
-export async function msPerSection({ workers, waiters, windowMs, ...open }: Workload): Promise<number> {
+export interface Contest {
+  /** The average time from one critical section to the next. It is lowest if one caller takes every turn. */
+  readonly msPerSection: number;
+  /** The longest wait of any caller, which exposes such unfairness. It cannot exceed the window. */
+  readonly longestWaitMs: number;
+}
+
+export async function runContest({ workers, waiters, windowMs, ...open }: Workload): Promise<Contest> {
   await Promise.all(workers.map((worker) => worker.order({ kind: 'open', ...open })));
   const fromMs = nowMs() + LEAD_MS;
   const deadlineMs = fromMs + windowMs;
   const order = { kind: 'contend', key: `bench:contended:${(keys += 1)}`, waiters, fromMs, deadlineMs } as const;
-  const sections = await Promise.all(workers.map((worker) => worker.order(order)));
+  const results = await Promise.all(workers.map((worker) => worker.order(order)));
   await Promise.all(workers.map((worker) => worker.order({ kind: 'close' })));
-  return windowMs / sections.reduce((total, count) => total + count, 0);
+  return {
+    msPerSection: windowMs / results.reduce((total, { sections }) => total + sections, 0),
+    longestWaitMs: Math.max(...results.map(({ longestWaitMs }) => longestWaitMs)),
+  };
 }

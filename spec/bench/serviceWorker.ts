@@ -1,7 +1,7 @@
 /** The process behind `ServiceProcess`. It serves HTTP on a free port, which it reports, and answers each message with its CPU time. */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { redisSemaphore, redlockUsing, withLock } from './contenders';
+import { redisSemaphore, redlockUsing, withLock, type Work } from './contenders';
 import type { Contender } from './measure';
 import type { ServiceSide } from './messages';
 import type { ServiceSettings } from './ServiceProcess';
@@ -10,7 +10,10 @@ import type { ServiceSettings } from './ServiceProcess';
 const WORK_MS = 2;
 
 const { name, masters, version } = JSON.parse(process.argv[2] ?? '') as ServiceSettings;
-const work = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, WORK_MS));
+const work: Work = async (signal) => {
+  await new Promise((resolve) => setTimeout(resolve, WORK_MS));
+  signal.throwIfAborted();
+};
 
 const CONTENDERS: Readonly<Record<ServiceSide, () => Promise<Contender>>> = {
   'this library': () => withLock(masters, version, {}, work),

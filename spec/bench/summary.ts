@@ -1,10 +1,9 @@
 /**
- * The `summary` part: the table of docs/speed.md, with the median of several runs for each figure.
+ * The `summary` part: the table from which docs/speed.md takes its rows, with the median of several runs for each figure.
  *
  * More rounds cannot replace more runs. How V8 has optimized a process, and on which cores the kernel has placed it and the
  * masters, affects every round of that process alike. So each run has new masters and new processes.
  */
-import { cpus } from 'node:os';
 import { type ContenderProcess, withContenders } from './ContenderProcess';
 import { type Endpoint, endpointsOf } from './Endpoint';
 import { firstLockMs } from './firstLock';
@@ -12,7 +11,7 @@ import { Fleet } from './Fleet';
 import { handOversMs, type Pair } from './handOver';
 import { FEW_LANES, type Figures, figuresOf, interleaved, LANES, median } from './measure';
 import { BASELINE, LIBRARIES, type Library, SERVICE_SIDES, SIDES } from './messages';
-import { msPerSection } from './sections';
+import { runContest } from './sections';
 import { type ServiceProcess, withServices } from './ServiceProcess';
 import { SummaryTable } from './SummaryTable';
 import { overNetwork, withMasters } from './withMasters';
@@ -28,7 +27,7 @@ export function benchSummary(runs: number, rounds: number, windowMs: number): Pr
   return printTable(runs, async (table) => {
     for (const size of [1, 3]) await measureService(size, rounds, table);
     for (const size of [1, 3]) await measureLoneCalls(size, rounds, table);
-    await withMasters(3, (masters) => measureContended(endpointsOf(masters), Math.ceil(rounds / 30), windowMs, table));
+    await measureContention(rounds, windowMs, table);
     await measureMasters(rounds, table);
   });
 }
@@ -40,14 +39,18 @@ export function benchService(runs: number, rounds: number): Promise<void> {
   });
 }
 
+/** Only the summary's rows for processes that compete for a key. */
+export function benchContention(runs: number, rounds: number, windowMs: number): Promise<void> {
+  return printTable(runs, (table) => measureContention(rounds, windowMs, table));
+}
+
 /** Only the summary's rows for the CPU time of the masters. */
 export function benchMasters(runs: number, rounds: number): Promise<void> {
   return printTable(runs, (table) => measureMasters(rounds, table));
 }
 
 async function printTable(runs: number, measureRun: (table: SummaryTable) => Promise<void>): Promise<void> {
-  console.log(`Node.js ${process.versions.node}, ${cpus().length} cores of ${cpus()[0]?.model}`);
-  const table = new SummaryTable();
+  const table = new SummaryTable(console.log);
   for (let run = 1; run <= runs; run += 1) {
     console.log(`Run ${run} of ${runs}`);
     await measureRun(table);
@@ -104,8 +107,12 @@ async function measureLoneCalls(size: number, rounds: number, table: SummaryTabl
   });
 }
 
+function measureContention(rounds: number, windowMs: number, table: SummaryTable): Promise<void> {
+  return withMasters(3, (masters) => measureWorkers(endpointsOf(masters), Math.ceil(rounds / 30), windowMs, table));
+}
+
 /** The workers warm up by themselves, so no round is discarded. */
-async function measureContended(
+async function measureWorkers(
   masters: readonly Endpoint[],
   rounds: number,
   windowMs: number,
@@ -121,10 +128,14 @@ async function measureContended(
     table.record('handOver', masters.length, handOver);
     for (const processes of [2, 32] as const) {
       grow(workers, processes);
-      const sections = await compare(SIDES, rounds, (side) =>
-        msPerSection({ workers, side, clients: 1, masters, waiters: 1, windowMs }),
-      );
+      const longestWaits = new Map<string, number[]>(SIDES.map((side) => [side, []]));
+      const sections = await compare(SIDES, rounds, async (side) => {
+        const contest = await runContest({ workers, side, clients: 1, masters, waiters: 1, windowMs });
+        longestWaits.get(side)?.push(contest.longestWaitMs);
+        return contest.msPerSection;
+      });
       table.record(`sectionsOf${processes}`, masters.length, sections);
+      table.record(`longestWaitOf${processes}`, masters.length, figuresOf(longestWaits, BASELINE));
     }
   } finally {
     await Promise.all(workers.map((worker) => worker.stop()));

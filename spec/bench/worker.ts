@@ -40,24 +40,29 @@ async function warmUp(client: Client, index: number): Promise<void> {
   }
 }
 
-/** @returns the number of critical sections that finished before the deadline */
-async function contend({ key, waiters, fromMs, deadlineMs }: Extract<Order, { kind: 'contend' }>): Promise<number> {
+async function contend(order: Extract<Order, { kind: 'contend' }>): Promise<Replies['contend']> {
+  const { key, waiters, fromMs, deadlineMs } = order;
   let sections = 0;
+  let longestWaitMs = 0;
   const runSections = async (client: Client): Promise<void> => {
+    let waitingSinceMs = nowMs();
     for (;;) {
       const remainingMs = Math.floor(deadlineMs - nowMs());
       if (remainingMs <= 0) return;
       const release = await client.acquire(key, remainingMs);
+      // A wait that fails counts too, or a caller that never gets the lock would have no wait at all.
+      longestWaitMs = Math.max(longestWaitMs, Math.min(nowMs(), deadlineMs) - waitingSinceMs);
       if (release === null) continue;
       // After the deadline, the remaining waiters release the lock without doing any work.
       if (nowMs() < deadlineMs) await sleep(WORK_MS);
       if (nowMs() <= deadlineMs) sections += 1;
       await release();
+      waitingSinceMs = nowMs();
     }
   };
   await sleep(Math.max(0, fromMs - nowMs()));
   await Promise.all(clients.flatMap((client) => Array.from({ length: waiters }, () => runSections(client))));
-  return sections;
+  return { sections, longestWaitMs };
 }
 
 async function acquire(key: string, timeoutMs: number): Promise<Replies['acquire']> {

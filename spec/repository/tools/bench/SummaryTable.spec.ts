@@ -18,5 +18,6 @@ describe("The benchmark's table", () => {
 
   it('does not round a small ratio to zero', () => {
     expect(ratioCells('redis-semaphore', 4.2)).to.eql(['', '0.04', '']);
+    expect(ratioCells('redis-semaphore', 0.42)).to.eql(['', '0.004', '']);
   });
 });
