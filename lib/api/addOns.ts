@@ -14,6 +14,7 @@ import type { AcquireRequest, WaitPolicy } from '../acquire/AcquireRequest';
 import { lockLostError } from '../contract/errors';
 import type { Lease } from '../lease/Lease';
 import type { Master } from '../master/Master';
+import { EXCLUSIVE } from '../protocol/lockKinds';
 import { withRoundCapacity } from '../quorum/limits/RoundLimiter';
 import { lockNoQuorumError, toMasterReport } from '../quorum/noQuorum';
 import { QuorumLock } from '../quorum/QuorumLock';
@@ -71,9 +72,30 @@ export function patient<Held extends Lease>(locker: Locker<Held>, hooks: Patient
   return locker.withoutRetryLimit(hooks);
 }
 
-/** Acquires a lock with another retry policy than the configured one. Resolves to null if the lock stays busy. */
-export function acquireWith(open: OpenLock, request: AcquireRequest, waitPolicy: WaitPolicy): Promise<Lease | null> {
-  return new AcquireLoop(open, overrideOptions(request, { waitPolicy })).tryAcquire();
+/**
+ * Acquires a lock with another retry policy than the configured one. Resolves to null if the lock stays busy.
+ *
+ * @param startedMs when the call began, which decides its timeout and its position in the masters' wait queues
+ */
+export function acquireWith(
+  open: OpenLock,
+  request: AcquireRequest,
+  startedMs: number,
+  waitPolicy: WaitPolicy,
+): Promise<Lease | null> {
+  return new AcquireLoop(open, overrideOptions(request, { startedMs, waitPolicy })).tryAcquire();
+}
+
+/** Counts a call that waits within an add-on in the gauge of waiters, until the returned function is called. */
+export function countAsWaiter(open: OpenLock, keys: readonly string[]): () => void {
+  const waiter = open.localQueues.join(keys, EXCLUSIVE, true);
+  return () => waiter.leave();
+}
+
+/** Asks the masters to report releases to this process, and returns whether any of them does. */
+export function subscribeToReleases({ releaseListener }: OpenLock): boolean {
+  releaseListener.subscribe();
+  return releaseListener.isSubscribed;
 }
 
 /** Extends a lock for which this process has no valid lease, and creates one. */

@@ -17,15 +17,25 @@ export class CapacityQueue {
 
   /**
    * @param deadlineMs on the monotonic clock
+   * @param excludedMs a running total of time that does not count. The deadline moves by as much as it grows
    * @returns whether the caller may start its round. If so, it already counts against the limit, and must leave it
    *   afterwards.
    */
-  async wait(deadlineMs = Infinity, signal: AbortSignal | null = null): Promise<boolean> {
+  async wait(deadlineMs = Infinity, signal: AbortSignal | null = null, excludedMs = (): number => 0): Promise<boolean> {
     if (this.#isClosed) return false;
     const waiter = new WakeableTimer();
     this.#waiters.add(waiter);
-    const dueMs = Math.max(deadlineMs, performance.now());
+    let dueMs = Math.max(deadlineMs, performance.now());
+    let countedMs = excludedMs();
     let reason = await waiter.sleep(deadlineMs, signal);
+    while (reason === 'timeout' && !this.#isClosed) {
+      const extraMs = excludedMs() - countedMs;
+      if (dueMs + extraMs <= Math.max(dueMs, performance.now())) break;
+      countedMs += extraMs;
+      dueMs += extraMs;
+      this.#waiters.add(waiter);
+      reason = await waiter.sleep(dueMs, signal);
+    }
     if (reason === 'timeout' && !this.#isClosed) {
       // A timer that fires late reveals a stall, during which no round could end. Extend the wait by that much. `next`
       // may have dropped the waiter between its two sleeps, so add it again.

@@ -1,0 +1,70 @@
+/**
+ * Counts the retries that the calls in a `CallLine` would have made by now. As in `redlock`, a retry takes a delay and
+ * an attempt, so a stall of the server or of this process does not use them up. One timer serves all of the calls,
+ * because a timer for each would again make the work grow with their number.
+ */
+import type { RetryOptions } from '../api/addOns';
+import { WakeableTimer } from '../runtime/WakeableTimer';
+
+/**
+ * The time that each attempt may take on average before it costs the call a retry. `redlock` starts a delay only when
+ * an attempt has ended, so without this, a call with little jitter would give up sooner than it does there.
+ */
+export const ATTEMPT_ALLOWANCE_MS = 100;
+
+/**
+ * This part of the jitter is added to each delay. Some calls of a burst would draw long delays, and be served after the
+ * others have given up. With the mean delay for all of them, fewer would be served.
+ */
+const JITTER_FRACTION = 0.25;
+
+export class RetryClock {
+  readonly #timer = new WakeableTimer();
+  #wholeRetries = 0;
+  /** When the current retry began, on the monotonic clock, and how long it lasts. */
+  #startedMs = 0;
+  #lengthMs = 0;
+  /** How long the line's attempts have taken during the current retry. */
+  #attemptsMs = 0;
+  /** Since when the line has waited for a reply, on the monotonic clock. Infinity between its attempts. */
+  #unansweredSinceMs = Infinity;
+
+  /** @param onRetry called at the end of each retry */
+  constructor(
+    private readonly schedule: RetryOptions,
+    private readonly onRetry: () => void,
+  ) {}
+
+  /** The retries so far, including the part of the current one that has passed. */
+  get retries(): number {
+    return this.#wholeRetries + Math.min(1, (performance.now() - this.#startedMs) / this.#lengthMs);
+  }
+
+  start(): void {
+    const { retryTimeoutMs, retryJitterMs } = this.schedule;
+    const delayMs = Math.max(1, retryTimeoutMs + JITTER_FRACTION * retryJitterMs);
+    this.#startedMs = performance.now();
+    this.#lengthMs = delayMs + Math.min(this.#attemptsMs, ATTEMPT_ALLOWANCE_MS);
+    this.#attemptsMs = 0;
+    this.#timer.start(this.#lengthMs, null, (reason) => {
+      if (reason !== 'timeout') return;
+      const isStalled = this.#unansweredSinceMs <= this.#startedMs;
+      if (!isStalled) this.#wholeRetries += 1;
+      this.start();
+      this.onRetry();
+    });
+  }
+
+  stop(): void {
+    this.#timer.wake('cancelled');
+  }
+
+  beforeAttempt(): void {
+    this.#unansweredSinceMs = Math.min(this.#unansweredSinceMs, performance.now());
+  }
+
+  afterAttempt(): void {
+    this.#attemptsMs += Math.max(0, performance.now() - this.#unansweredSinceMs);
+    this.#unansweredSinceMs = Infinity;
+  }
+}

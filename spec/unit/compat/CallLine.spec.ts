@@ -1,0 +1,194 @@
+import { expect } from 'chai';
+import { Redis } from 'ioredis';
+import sinon from 'sinon';
+import { DropInOptions } from '../../../lib/compat/dropInOptions';
+import { closeSharedLocks, sharedLockFor } from '../../../lib/compat/sharedLocks';
+import { Rounds } from '../../../lib/quorum/Rounds';
+import Redlock, { type ExecutionError, Lock } from '../../../lib/redlock';
+import { GUARD_MS, useVirtualMasters } from '../../support/virtualMasters';
+
+interface Ending {
+  readonly isServed: boolean;
+  readonly tookMs: number;
+  /** The names of the errors in the call's attempts. */
+  readonly objections: readonly string[];
+}
+
+const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+const servedIn = (endings: readonly Ending[]): number => endings.filter(({ isServed }) => isServed).length;
+const longestMsIn = (endings: readonly Ending[]): number => Math.max(...endings.map(({ tookMs }) => tookMs));
+const shortestMsIn = (endings: readonly Ending[]): number => Math.min(...endings.map(({ tookMs }) => tookMs));
+
+describe('Many calls of the drop-in class for one key', () => {
+  const hosts: Redlock[] = [];
+  let attempts: sinon.SinonSpy;
+  beforeEach(() => void (attempts = sinon.spy(Rounds.prototype, 'acquire')));
+  afterEach(async () => {
+    attempts.restore();
+    await masters.run(Promise.all(hosts.splice(0).map(({ clients }) => closeSharedLocks(clients))), 10 * GUARD_MS);
+  });
+  const masters = useVirtualMasters();
+
+  async function startHost(settings: object = {}, masterCount = 1): Promise<Redlock> {
+    const clients = Array.from({ length: masterCount }, (_, id) => new Redis({ host: `m${id}`, lazyConnect: true }));
+    const host = new Redlock(clients, settings);
+    hosts.push(host);
+    await masters.run(host.using(['first'], GUARD_MS, () => sleep(200)));
+    attempts.resetHistory();
+    return host;
+  }
+
+  const holdElsewhere = async (): Promise<Lock> => masters.run((await startHost()).acquire(['key'], 5 * GUARD_MS));
+  const release = (lock: Lock): Promise<unknown> => lock.release();
+
+  async function call(host: Redlock, use = release, settings: object = {}): Promise<Ending> {
+    const startedMs = performance.now();
+    const result = await host.acquire(['key'], 3 * GUARD_MS, settings).catch((error: ExecutionError) => error);
+    const tookMs = performance.now() - startedMs;
+    if (result instanceof Lock) await use(result);
+    const errors = (await Promise.all(result.attempts)).flatMap(({ votesAgainst }) => [...votesAgainst.values()]);
+    return { isServed: result instanceof Lock, tookMs, objections: errors.map(({ name }) => name) };
+  }
+
+  const start = (count: number, ...args: Parameters<typeof call>): Promise<Ending[]> =>
+    Promise.all(Array.from({ length: count }, () => call(...args)));
+  const burst = (...args: Parameters<typeof start>): Promise<Ending[]> => masters.run(start(...args), 6 * GUARD_MS);
+
+  for (const count of [50, 600]) {
+    it(`need one attempt each in a burst of ${count}, apart from the first few`, async () => {
+      expect(servedIn(await burst(count, await startHost({ retryCount: -1 })))).to.equal(count);
+      expect(attempts.callCount).to.be.within(count, count + 15);
+    });
+  }
+
+  it('follow a local release at once, and do not count their attempts towards the delays', async () => {
+    expect(servedIn(await burst(100, await startHost({ retryDelay: 50, retryJitter: 0 })))).to.equal(100);
+  });
+
+  it('give up after their own retries, with a last attempt', async () => {
+    await holdElsewhere();
+    const endings = await burst(100, await startHost());
+
+    expect(shortestMsIn(endings)).to.be.at.least(2_000);
+    expect(longestMsIn(endings)).to.be.below(3_000);
+    expect(attempts.callCount).to.be.within(100, 200);
+  });
+
+  it('give up in time while the line is moving', async () => {
+    const endings = await burst(100, await startHost(), (lock) => sleep(100).then(() => lock.release()));
+
+    expect(servedIn(endings)).to.be.within(20, 30);
+    expect(longestMsIn(endings)).to.be.below(3_200);
+  });
+
+  it('give up in time if the attempts alone keep the line busy', async () => {
+    const endings = await burst(600, await startHost());
+
+    expect(servedIn(endings)).to.be.below(600);
+    expect(longestMsIn(endings)).to.be.within(3_000, 3_500);
+  });
+
+  it('leave a late call its whole delay, and no more', async () => {
+    await holdElsewhere();
+    const host = await startHost({ retryCount: 1, retryDelay: 1_000, retryJitter: 0 });
+    void start(10, host);
+    await masters.advance(500);
+
+    expect(longestMsIn(await burst(1, host))).to.be.within(1_000, 1_150);
+  });
+
+  it('do not wait for each other without retries', async () => {
+    void start(20, await startHost({ retryCount: 0 }));
+    await masters.advance(0);
+
+    expect(attempts.callCount).to.equal(20);
+  });
+
+  it('do not wait behind calls that poll more slowly', async () => {
+    await holdElsewhere();
+    const host = await startHost();
+    void start(20, host, release, { retryDelay: GUARD_MS });
+
+    expect(longestMsIn(await burst(20, host))).to.be.below(3_000);
+  });
+
+  it('notice a lock that is released by its value', async () => {
+    const host = await startHost();
+    const releaseByValue = ({ value, expiration }: Lock): Promise<unknown> =>
+      new Lock(host, ['key'], value, [], expiration).release();
+
+    expect(servedIn(await burst(40, host, releaseByValue))).to.equal(40);
+  });
+
+  it('lose no retries to a stalled server', async () => {
+    const host = await startHost();
+    masters.at(0).hang(4_000);
+
+    expect(servedIn(await burst(40, host))).to.equal(40);
+  });
+
+  it('report their wait in their attempts and in the status', async () => {
+    const held = await holdElsewhere();
+    const host = await startHost();
+    const lock = sharedLockFor(host.clients, new DropInOptions({}));
+    const endings = start(20, host);
+    await masters.advance(500);
+    expect(lock.getStatus().waits).to.eql([{ keys: ['key'], waiters: 20 }]);
+    await masters.run(held.release());
+
+    for (const { objections } of await masters.run(endings)) expect(objections).to.include('ResourceLockedError');
+    expect(lock.getStatus().waiters).to.equal(0);
+  });
+
+  it('each make their own attempts if the masters reject them, and do not report a busy lock', async () => {
+    const host = await startHost({}, 3);
+    for (const { keyspace } of masters.all) keyspace.set('key', new Map([['field', 'value']]));
+
+    for (const { objections } of await burst(20, host)) expect(objections).not.to.include('ResourceLockedError');
+    expect(attempts.callCount).to.equal(20 * 11);
+  });
+
+  it('do not wait behind calls that sleep through an outage', async () => {
+    const host = await startHost({ retryCount: -1 }, 3);
+    for (const server of masters.all) server.crash();
+    void start(10, host);
+    await masters.advance(3_000);
+    attempts.resetHistory();
+    void start(10, host);
+    await masters.advance(100);
+
+    expect(attempts.callCount).to.equal(10);
+  });
+
+  it('all poll without notifications, so that other hosts find the key free between them', async () => {
+    void start(50, await startHost({ options: { notify: false } }));
+    await masters.advance(0);
+
+    expect(attempts.callCount).to.equal(50);
+  });
+
+  it('poll in greater, but bounded, numbers against a holder that announces no release', async () => {
+    masters.at(0).keyspace.set('key', 'the value of redlock');
+    void start(200, await startHost({ retryJitter: 0 }));
+    await masters.advance(500);
+    attempts.resetHistory();
+    await masters.advance(1_000);
+
+    expect(attempts.callCount).to.be.within(4 * 32, 5 * 32);
+  });
+
+  it('end with the clients, without waiting for a holder', async () => {
+    const host = await startHost({ retryCount: -1 });
+    let grants = 0;
+    let closedMs = 0;
+    const startedMs = performance.now();
+    const endings = await burst(20, host, async (lock) => {
+      if (++grants < 10) return lock.release();
+      closedMs = performance.now();
+      return closeSharedLocks(host.clients);
+    });
+
+    expect(servedIn(endings)).to.equal(10);
+    expect(longestMsIn(endings)).to.equal(closedMs - startedMs);
+  });
+});
