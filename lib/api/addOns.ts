@@ -92,6 +92,9 @@ export function countAsWaiter(open: OpenLock, keys: readonly string[]): () => vo
   return () => waiter.leave();
 }
 
+/** Writes the commands that are held back for a batch, because code that may block for long is about to run. */
+export const flushCommands = (open: OpenLock): void => open.masterSet.sharedBatch.end();
+
 /** Asks the masters to report releases to this process, and returns whether any of them does. */
 export function subscribeToReleases({ releaseListener }: OpenLock): boolean {
   releaseListener.subscribe();

@@ -37,7 +37,7 @@ export class SharedBatch {
   /** When the latest batch was opened; null once it has been counted. */
   #openedMs: number | null = null;
   /** The callback that ends a batch can be lost like a timer, which would hold its commands back for ever. */
-  readonly timerGuard = new LostTimerGuard(() => this.#end());
+  readonly timerGuard = new LostTimerGuard(() => this.end());
 
   /** Calls `flush` when the open batch ends. It opens one if necessary. */
   join(flush: () => void): void {
@@ -46,20 +46,20 @@ export class SharedBatch {
     this.#countLatestBatch(openedMs);
     this.#openedMs = openedMs;
     const waitsForTurn = this.#shortBatchCount >= MIN_SHORT_BATCHES && !this.#hasTurnEndedLate;
-    if (this.#endsWithTick || !waitsForTurn) atEndOfTick(this.#end);
+    if (this.endsWithTick || !waitsForTurn) atEndOfTick(this.end);
     atEndOfTurn(() => {
       const nowMs = performance.now();
       this.#countLatestBatch(nowMs);
       this.#hasTurnEndedLate = nowMs - openedMs > SHORT_BATCH_MS;
-      this.#end();
+      this.end();
     });
   }
 
   /** Makes the open batch, or else the next one, end with its tick. */
   endWithTick(): void {
-    if (this.#endsWithTick) return;
-    this.#endsWithTick = true;
-    if (this.#flushes.length > 0) atEndOfTick(this.#end);
+    if (this.endsWithTick) return;
+    this.endsWithTick = true;
+    if (this.#flushes.length > 0) atEndOfTick(this.end);
   }
 
   #countLatestBatch(nowMs: number): void {
@@ -69,8 +69,9 @@ export class SharedBatch {
     this.#openedMs = null;
   }
 
-  readonly #end = (): void => {
+  /** Writes the commands that are held back, and ends the open batch. */
+  readonly end = (): void => {
     for (const flush of this.#flushes.splice(0)) flush();
-    this.#endsWithTick = false;
+    this.endsWithTick = false;
   };
 }
