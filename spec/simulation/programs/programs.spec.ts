@@ -10,7 +10,9 @@ const FIRST_SEED = Number(process.env['SEED'] ?? 1);
 /** A worker frees some memory only between its tasks, and each test has to end within Mocha's timeout. */
 const PROGRAMS_PER_SEED = 250;
 
-describe('Random programs', () => {
+describe('Random programs', function () {
+  // A search needs only CPU time, of which a busy machine may give it a small share. Shrinking a failure needs more.
+  this.timeout(600_000);
   const runTask = useWorker();
 
   it('may differ from redlock only as a row of the manual says', () => {

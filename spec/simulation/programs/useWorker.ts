@@ -1,7 +1,5 @@
-import type { ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
 import { join } from 'node:path';
-import { forkTypescript } from '../../support/typescript';
+import { Child } from '../../support/Child';
 import type { Tasks } from './worker';
 
 type RunTask = <Name extends keyof Tasks>(
@@ -11,20 +9,18 @@ type RunTask = <Name extends keyof Tasks>(
 
 /** Returns a function that runs a task of `worker.ts`. Call it in the body of a suite. */
 export function useWorker(): RunTask {
-  let worker: ChildProcess;
-  let exited: Promise<unknown>;
-  before(() => {
-    worker = forkTypescript(join(__dirname, 'worker.ts'), [], { execArgv: ['--max-semi-space-size=64'] });
-    exited = once(worker, 'exit');
-  });
-  after(async () => {
-    worker.kill();
-    await exited;
-  });
+  let worker: Child<object> | undefined;
+  let isIdle = false;
+  after(() => worker?.kill());
   return async (name, argument) => {
-    worker.send([name, argument]);
-    const crashed = exited.then(() => Promise.reject(new Error('The worker has crashed')));
-    const [result] = (await Promise.race([once(worker, 'message'), crashed])) as [never];
+    // After a test has timed out, the worker is still busy with its task, and the next test would get that result.
+    if (worker === undefined || !isIdle) {
+      await worker?.kill();
+      worker = new Child(join(__dirname, 'worker.ts'), [], { execArgv: ['--max-semi-space-size=64'] });
+    }
+    isIdle = false;
+    const result = await worker.request<never>([name, argument]);
+    isIdle = true;
     return result;
   };
 }
