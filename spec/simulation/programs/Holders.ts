@@ -7,8 +7,8 @@ export interface Holder {
   readonly keys: readonly string[];
   readonly isReader: boolean;
   readonly maxHolders: number;
-  /** A call that may have re-entered a lock shares it with its callers, and loses it with them. */
-  readonly mayBeNested: boolean;
+  /** A call that has re-entered a lock shares it with its callers, and loses it with them. */
+  readonly isNested: boolean;
   /** Whether only `close` or a blocked process can take the lock away. */
   readonly isRenewed: boolean;
   /** A leader is told to stop at the start of a drain, although it keeps its lock. */
@@ -24,6 +24,8 @@ interface Tenure {
 }
 
 export class Holders {
+  /** When the rival's last call ended, or Infinity while it waits for its lock or holds it. */
+  rivalLeftMs = -Infinity;
   #rivalGrants = 0;
   #isRivalHolding = false;
   readonly #active = new Map<Holder, Tenure>();
@@ -59,8 +61,12 @@ export class Holders {
     this.#active.delete(holder);
     const hadRival = holder.keys.includes(CONTENDED_KEY) && this.#rivalGrants > tenure.rivalGrants;
     if (!hadRival && (isHeld || holder.isLeader)) return void this.#keptTheirLock.add(holder);
-    const isExcused = !holder.isRenewed || holder.mayBeNested || this.world.application.stalledMs > tenure.stalledMs;
+    const isExcused = !holder.isRenewed || holder.isNested || this.world.application.stalledMs > tenure.stalledMs;
     this.check(isExcused || this.world.nowMs > tenure.drainEndMs, 'a holder keeps its lock during a drain');
+  }
+
+  hasEnded(holder: Holder): boolean {
+    return !this.#active.has(holder);
   }
 
   hasKeptItsLock(holder: Holder): boolean {
@@ -81,7 +87,7 @@ export class Holders {
     const holding = [...this.#active.keys()].filter((holder) => holder.isHeld());
     for (const key of holding.flatMap(({ keys }) => keys)) {
       this.check(key !== CONTENDED_KEY || !this.#isRivalHolding, 'no holder overlaps with another process');
-      const local = holding.filter(({ keys, mayBeNested }) => keys.includes(key) && !mayBeNested);
+      const local = holding.filter(({ keys, isNested }) => keys.includes(key) && !isNested);
       const isAllowed = local.every(({ isReader, maxHolders }) => isReader || local.length <= maxHolders);
       this.check(isAllowed, 'no holder overlaps with another call');
     }

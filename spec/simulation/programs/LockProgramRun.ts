@@ -1,24 +1,20 @@
 /** Runs one program of `lockPrograms.ts` beside a rival, and checks what the manual promises to it. */
 import { campaign, isLockError, type Lease, type Locker, oncePer, RedisLock, singleFlight } from '../../../lib';
+import { NestedLease } from '../../../lib/reentrancy/NestedLease';
 import { sleep } from '../../../lib/runtime/sleep';
+import { type Call, Calls } from './Calls';
 import { type Holder, Holders } from './Holders';
-import { CONTENDED_KEY, type Hold, type LockProgram, type Step, TTL_MS } from './lockPrograms';
+import { CONTENDED_KEY, type Hold, KEYS, keysOf, type LockProgram, type Step, TTL_MS } from './lockPrograms';
+import { watchLeaderLeases } from './watchLeaderLeases';
 import { ROUND_TRIP_MS, World } from './World';
 
 const TIMEOUT_MS = 600;
 const PERMITS = 2;
 const OWN_ERROR = new Error('An error of the program');
-const ORDINARY_CODES = ['LOCK_TIMEOUT', 'LOCK_LOST', 'NOT_HELD', 'DEADLOCK', 'CLOSED', 'NOT_OPENED'] as const;
-const KEYS = {
-  mutex: [CONTENDED_KEY],
-  read: [CONTENDED_KEY],
-  'other key': ['b'],
-  'both keys': [CONTENDED_KEY, 'b'],
-  permit: ['permits'],
-} as const;
 
 /** What the code under a lock has at hand. Leaders, flights and callers of `acquireLock` get no lease. */
 interface Scope {
+  readonly call?: Call;
   readonly holder?: Holder;
   readonly lease?: Lease;
 }
@@ -28,6 +24,7 @@ export class LockProgramRun {
   readonly #check = (isTrue: boolean, promise: string): void => void (isTrue || this.#violations.push(promise));
   readonly #world: World;
   readonly #holders: Holders;
+  readonly #calls: Calls;
   readonly #lock = new RedisLock();
   readonly #flight = singleFlight(this.#lock, { ttl: TTL_MS, timeout: TIMEOUT_MS });
   #pendingCount = 0;
@@ -35,12 +32,11 @@ export class LockProgramRun {
   readonly #lifecycleCalls: ('open' | 'close')[] = [];
   /** Set while the call of `close` that has found the lock open is on the stack. */
   #promiseDrain: ((drainMs: number) => void) | null = null;
-  /** The keys that `keepFor` or a hand-over may leave on the masters. */
-  readonly #leftKeys = new Set<string>();
 
   constructor(private readonly program: LockProgram) {
     this.#world = new World(program.masters);
     this.#holders = new Holders(this.#world, this.#check);
+    this.#calls = new Calls(this.#world, this.#holders);
   }
 
   /** @returns the promises that the library has broken */
@@ -58,6 +54,8 @@ export class LockProgramRun {
     this.#loggedLines = Infinity;
     world.run(world.rival, stopRival);
     if (this.#lifecycleCalls.at(-1) !== 'close') {
+      // `close` releases every lock, so afterwards it would hide a release that has done nothing.
+      this.#checkThatKeysAreFree('a call that has ended leaves no lock');
       const works = world.run(world.application, () =>
         this.#lock
           .mutex('free')
@@ -88,7 +86,9 @@ export class LockProgramRun {
     const compete = async (): Promise<never> => {
       for (;;) {
         await sleep(TTL_MS / 4, stop.signal);
+        this.#holders.rivalLeftMs = Infinity;
         await lock.mutex(CONTENDED_KEY, { timeout: Infinity }).withLock(() => this.#holders.asRival(() => sleep(50)));
+        this.#holders.rivalLeftMs = world.nowMs;
       }
     };
     world.run(world.rival, () => lock.open());
@@ -96,16 +96,19 @@ export class LockProgramRun {
     return () => (stop.abort(), lock.close({ drain: TTL_MS }));
   }
 
+  #checkThatKeysAreFree(promise: string): void {
+    // A lease ends slightly before its key does, and a release may still be on its way.
+    this.#world.advance(5 * ROUND_TRIP_MS);
+    const keys = [...KEYS['both keys'], 'free'].filter((key) => !this.#calls.leftKeys.has(key));
+    const areFree = this.#world.servers.every(({ keyspace }) => keys.every((key) => keyspace.get(key) === null));
+    this.#check(areFree, promise);
+  }
+
   #checkThatNothingIsLeft(): void {
     const { environment, network, application, servers } = this.#world;
-    // A lease ends slightly before its key does, and a socket closes one round trip after `close`.
-    this.#world.advance(5 * ROUND_TRIP_MS);
+    // This also lets time pass, which the sockets need, because they close one round trip after `close`.
+    this.#checkThatKeysAreFree('close leaves no lock');
     this.#check(!servers.some((server) => network.isConnected(application, server)), 'close leaves no socket');
-    for (const key of [...KEYS['both keys'], 'free'].filter((each) => !this.#leftKeys.has(each)))
-      this.#check(
-        servers.every(({ keyspace }) => keyspace.get(key) === null),
-        'close leaves no lock',
-      );
     environment.runUntil(environment.nowMs + 60_000, (isInProcess) =>
       this.#check(!isInProcess, 'close leaves no timer'),
     );
@@ -116,18 +119,27 @@ export class LockProgramRun {
     this.#pendingCount += 1;
     const throwsAt = steps.findIndex((step) => step.do === 'throw');
     for (const step of throwsAt < 0 ? steps : steps.slice(0, throwsAt)) {
+      const wasGivenUp = scope.holder !== undefined && this.#holders.hasEnded(scope.holder);
       try {
         const result = this.#runStep(step, scope);
         if (result !== undefined) await result;
       } catch (error) {
-        // A grant that a blocked process reads after its TTL counts as no vote.
-        const isDueToBlock = isLockError(error, 'NO_QUORUM') && this.#world.application.stalledMs > 0;
-        const isExpected = error === OWN_ERROR || isLockError(error, ...ORDINARY_CODES) || isDueToBlock;
+        const isExpected = this.#mayThrow(step, scope, wasGivenUp, error);
         this.#check(isExpected, `${step.do} does not throw ${String(error)}`);
       }
     }
     this.#pendingCount -= 1;
     return throwsAt < 0 ? 'returned' : 'threw';
+  }
+
+  /** Judges the steps that use a lease or the instance. {@link Calls} judges those that ask for a lock. */
+  #mayThrow(step: Step, { call, holder }: Scope, wasGivenUp: boolean, error: unknown): boolean {
+    if (step.do === 'open') return isLockError(error, 'CLOSED') && this.#lifecycleCalls.includes('close');
+    if (call === undefined || holder === undefined || !['extend', 'release', 'handOver'].includes(step.do))
+      return false;
+    // A release can overtake an extension, and a nested lease has no lock of its own to keep or to hand over.
+    if (isLockError(error, 'NOT_HELD')) return step.do === 'extend' ? !holder.isHeld() : wasGivenUp || holder.isNested;
+    return isLockError(error, 'NOT_OPENED') ? call.hasMetClose : this.#calls.mayThrow(call, error);
   }
 
   #runStep(step: Step, scope: Scope): Promise<unknown> | undefined {
@@ -140,6 +152,7 @@ export class LockProgramRun {
       case 'sleep':
         return sleep(step.ms).then(() => this.#holders.checkExclusion());
       case 'block':
+        this.#calls.recordBlock(step.ms);
         return this.#world.block(step.ms);
       case 'extend':
         return scope.lease?.extend(step.ms);
@@ -162,13 +175,15 @@ export class LockProgramRun {
 
   #giveUp({ holder, lease }: Scope, leavesKeys: boolean): Lease | undefined {
     if (holder === undefined || lease === undefined) return undefined;
-    if (leavesKeys) for (const key of lease.keys) this.#leftKeys.add(key);
+    if (leavesKeys) for (const key of lease.keys) this.#calls.leftKeys.add(key);
     this.#holders.end(holder);
     return lease;
   }
 
   #close(drain: number, { holder }: Scope): Promise<void> {
     const promiseDrain = this.#holders.beginClose();
+    // `beginClose` reads the holders' signals, which can run listeners that make further calls.
+    this.#calls.recordClose();
     const outer = this.#promiseDrain;
     const isFirst = outer === null && this.#lock.isOpen();
     if (isFirst) this.#promiseDrain = promiseDrain;
@@ -195,9 +210,25 @@ export class LockProgramRun {
     return kind === 'read' ? this.#lock.readWriteLock(CONTENDED_KEY, all).read : this.#lock.mutex(KEYS[kind], all);
   }
 
-  async #hold(hold: Hold, scope: Scope): Promise<unknown> {
+  async #hold(hold: Hold, scope: Scope): Promise<void> {
+    // Only `acquireLock` does not open a new instance by itself.
+    const isClosed = !this.#lock.isOpen() && (hold.call === 'acquireLock' || this.#lifecycleCalls.includes('close'));
+    const call = this.#calls.begin(hold, scope.lease && scope.holder, isClosed);
+    try {
+      await this.#makeCall(call, scope);
+      const hasRun = call.holder !== undefined || hold.call === 'acquireLock';
+      this.#check(hasRun || this.#calls.maySkipBody(call), `${hold.call} gets a free lock`);
+    } catch (error) {
+      const isExpected = error === OWN_ERROR || this.#calls.mayThrow(call, error);
+      this.#check(isExpected, `${hold.call} does not throw ${String(error)}`);
+    }
+    call.endedMs = this.#world.nowMs;
+  }
+
+  async #makeCall(call: Call, scope: Scope): Promise<unknown> {
+    const { hold } = call;
     const locker = this.#lockerFor(hold, scope);
-    const underLease = (lease: Lease): Promise<Holder> => this.#runBody(hold, lease, lease);
+    const underLease = (lease: Lease): Promise<Holder> => this.#runBody(call, lease, lease);
     switch (hold.call) {
       case 'withLock':
       case 'oncePer': {
@@ -222,31 +253,39 @@ export class LockProgramRun {
       case 'campaign': {
         const stop = new AbortController();
         const timer = setTimeout(() => stop.abort(), TTL_MS);
-        const lead = (leadership: Pick<Lease, 'signal'>): Promise<unknown> => this.#runBody(hold, leadership);
+        let lease: Lease | undefined;
+        watchLeaderLeases(locker, (granted) => (lease = granted));
+        const lead = (leadership: Pick<Lease, 'signal'>): Promise<unknown> => this.#runBody(call, leadership, lease);
         return await campaign(locker, lead, stop.signal).finally(() => clearTimeout(timer));
       }
       case 'singleFlight':
-        return await this.#flight('value', { get: () => null, compute: (signal) => this.#runBody(hold, { signal }) });
+        return await this.#flight('value', { get: () => null, compute: (signal) => this.#runBody(call, { signal }) });
     }
   }
 
-  async #runBody(hold: Hold, source: Pick<Lease, 'signal'>, lease?: Lease): Promise<Holder> {
-    const { call, kind, options, nesting, body, onAbort } = hold;
+  async #runBody(call: Call, source: Pick<Lease, 'signal'>, granted?: Lease): Promise<Holder> {
+    const { hold } = call;
+    const { kind, options, nesting, body, onAbort } = hold;
+    const isLeader = hold.call === 'campaign';
+    const lease = isLeader ? undefined : granted;
     const holder: Holder = {
-      keys: KEYS[kind],
+      keys: keysOf(hold),
       isReader: kind === 'read',
       maxHolders: kind === 'permit' ? PERMITS : 1,
-      ...(call === 'singleFlight' && { keys: ['flight'], isReader: false, maxHolders: 1 }),
-      mayBeNested: nesting !== 'none',
+      isNested: nesting !== 'none' && granted instanceof NestedLease,
       isRenewed: options.autoRenew !== false && options.maxHold === undefined,
-      isLeader: call === 'campaign',
+      ...(hold.call === 'singleFlight' && { isReader: false, maxHolders: 1, isRenewed: true }),
+      isLeader,
       isHeld: () => lease?.isValid() ?? !source.signal.aborted,
     };
-    const scope = { holder, ...(lease && { lease }) };
+    const scope = { call, holder, ...(lease && { lease }) };
+    call.holder = holder;
     this.#holders.begin(holder);
     if (onAbort.length > 0) source.signal.addEventListener('abort', () => void this.#runSteps(onAbort, scope));
     const ending = await this.#runSteps(body, scope);
     this.#holders.end(holder);
+    const isKeptOrExcused = this.#holders.hasKeptItsLock(holder) || this.#calls.mayLoseLock(call, holder);
+    this.#check(isKeptOrExcused, 'a renewed lock is not lost without a cause');
     if (ending === 'threw') throw OWN_ERROR;
     return holder;
   }

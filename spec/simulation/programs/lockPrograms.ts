@@ -8,6 +8,14 @@ export const TTL_MS = 1_000;
 const CALLS = ['withLock', 'campaign', 'oncePer', 'acquire', 'tryAcquire', 'acquireLock', 'singleFlight'] as const;
 const KINDS = ['mutex', 'other key', 'both keys', 'read', 'permit'] as const;
 
+export const KEYS = {
+  mutex: [CONTENDED_KEY],
+  read: [CONTENDED_KEY],
+  'other key': ['b'],
+  'both keys': [CONTENDED_KEY, 'b'],
+  permit: ['permits'],
+} as const;
+
 /** Takes a lock, runs `body` under it, and gives it up. */
 export interface Hold {
   readonly do: 'hold';
@@ -23,6 +31,11 @@ export interface Hold {
   readonly body: readonly Step[];
   /** What a listener of the lock's signal does. Without steps there is none, so an expiry can go unnoticed. */
   readonly onAbort: readonly Step[];
+}
+
+/** `acquireLock` and `singleFlight` take no locker, so they ignore the kind, the options and the nesting. */
+export function keysOf({ call, kind }: Hold): readonly string[] {
+  return call === 'singleFlight' ? ['flight'] : KEYS[call === 'acquireLock' ? 'mutex' : kind];
 }
 
 /** `extend`, `release` and `handOver` apply to the lease of the enclosing {@link Hold}. */

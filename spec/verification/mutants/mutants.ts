@@ -4,6 +4,7 @@ import { CONNECTION_MUTANTS } from './lists/connections';
 import { FENCING_MUTANTS } from './lists/fencing';
 import { JOB_MUTANTS } from './lists/jobs';
 import { MEMBERSHIP_MUTANTS } from './lists/memberships';
+import { PROGRAM_MUTANTS } from './lists/programs';
 import { RIGHTS_MUTANTS } from './lists/rights';
 import { ROUND_MUTANTS } from './lists/rounds';
 import type { Mutant } from './Mutant';
@@ -17,4 +18,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...MEMBERSHIP_MUTANTS,
   ...CONNECTION_MUTANTS,
   ...CALL_MUTANTS,
+  ...PROGRAM_MUTANTS,
 ];
