@@ -8,6 +8,7 @@
 import { permitKey, permitNumberOf } from '../protocol/lockKinds';
 import type { MasterVote } from '../quorum/Votes';
 import { mostCommon } from './mostCommon';
+import type { ReleaseMessages } from './ReleaseMessages';
 
 export class PermitPicker {
   /** The number of the chosen permit, counted from 1. */
@@ -16,7 +17,7 @@ export class PermitPicker {
   readonly #triedPermits = new Set<number>();
 
   /** The first choice is random. While few permits are taken, it is usually free, and the call needs only one round. */
-  constructor(permitCount: number) {
+  constructor(private readonly permitCount: number) {
     this.#permit = 1 + Math.floor(Math.random() * permitCount);
   }
 
@@ -29,6 +30,15 @@ export class PermitPicker {
   pickReserved(reservedKey: string | null): void {
     this.#triedPermits.clear();
     if (reservedKey !== null) this.#permit = permitNumberOf(reservedKey) ?? this.#permit;
+  }
+
+  /**
+   * Forgets the permits above this call's number, which are only borrowed (see `protocol/release.ts`). Otherwise this
+   * process would ask for them again, or pass them on when it stops waiting, long after the number has been lowered.
+   */
+  endAttempt(messages: ReleaseMessages): void {
+    this.#permit = Math.min(this.#permit, this.permitCount);
+    messages.forgetReservedKeys((key) => (permitNumberOf(key) ?? 0) > this.permitCount);
   }
 
   /**

@@ -54,6 +54,11 @@ export class ReleaseMessages {
     return keys;
   }
 
+  /** Keeps some keys from being passed on. Their reservations expire by themselves. */
+  forgetReservedKeys(isSelected: (key: string) => boolean): void {
+    for (const key of this.#reservedKeys ?? []) if (isSelected(key)) this.#reservedKeys?.delete(key);
+  }
+
   /** When the notifications call for an attempt, on the monotonic clock. Infinity if there are none. */
   nextAttemptMs(quorum: number): number {
     const graceMs = (this.#reservedByMaster?.size ?? 0) >= quorum ? 0 : QUORUM_GRACE_MS;

@@ -12,6 +12,7 @@ describe('The library in a simulation with standalone masters', function () {
   itSurvivesMix('one application', 2 * SEEDS);
   // The default mix has neither readers nor semaphores.
   itSurvivesMix('readers and semaphores', SEEDS / 2);
+  itSurvivesMix('lowered permits', SEEDS / 5);
   itSurvivesMix('stalls', SEEDS);
   itSurvivesMix('slow quorum', SEEDS, SLOW_GRANTS);
   itSurvivesMix('moved names', SEEDS);

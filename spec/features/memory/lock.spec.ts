@@ -7,6 +7,7 @@ describeInMemory('mutex/exclusion.slow.spec.ts');
 describeInMemory('semaphores/semaphore.spec.ts');
 describeInMemory('readers/readers.spec.ts');
 describeInMemory('semaphores/lockers.spec.ts');
+describeInMemory('semaphores/lowered.spec.ts');
 describeInMemory('mutex/mutex.spec.ts');
 describeInMemory('nesting/nested.spec.ts');
 describeInMemory('jobs/oncePer.spec.ts');

@@ -5,6 +5,7 @@ import { tokensAt } from '../server/MasterSet';
 import type { Voter } from '../server/Voter';
 import type { Conditions } from './Conditions';
 import type { FailoverExemption } from './exemptions';
+import { PermitLimits } from './PermitLimits';
 import { RetainedKeys } from './RetainedKeys';
 import type { RenewalChecker } from './RenewalChecker';
 import type { Violations } from './Violations';
@@ -20,6 +21,7 @@ import type { Violations } from './Violations';
  */
 export class LeaseChecker {
   readonly #records = new Map<HeldLease, LeaseRecord>();
+  readonly #permitLimits = new PermitLimits();
   readonly #retainedKeys: RetainedKeys;
   readonly #highestFencingTokens = new Map<string, number>();
 
@@ -35,7 +37,7 @@ export class LeaseChecker {
 
   afterEvent(): void {
     const holders = new Map<string, HeldLease>();
-    const semaphores = new Map<string, number>();
+    const permits: HeldLease[] = [];
     for (const [held, record] of this.#records) {
       const { process } = held.client;
       if (!process.isAlive) {
@@ -53,8 +55,9 @@ export class LeaseChecker {
       this.renewals.observe(held);
       this.#checkQuorum(held, record);
       for (const key of held.keys) this.#checkExclusion(key, held, holders);
-      this.#checkPermits(held, semaphores);
+      if (typeof held.lockKind === 'number') permits.push(held);
     }
+    this.#checkPermits(permits);
   }
 
   onGranted(held: HeldLease): void {
@@ -133,13 +136,11 @@ export class LeaseChecker {
   }
 
   /** A semaphore must not have more holders than permits. */
-  #checkPermits({ requestedKeys: [name = ''], lockKind }: HeldLease, semaphores: Map<string, number>): void {
-    if (typeof lockKind !== 'number') return;
-    const holders = (semaphores.get(name) ?? 0) + 1;
-    semaphores.set(name, holders);
-    if (holders <= lockKind || this.conditions.mayHaveTwoHolders) return;
-    if (this.environment.nowMs < this.conditions.excusedUntilMs) return;
-    this.violations.add('two holders', `${holders} leases hold ${name}, which has ${lockKind} permits`);
+  #checkPermits(valid: readonly HeldLease[]): void {
+    const { nowMs } = this.environment;
+    const excess = this.#permitLimits.describeExcess(valid, nowMs);
+    if (excess === null || this.conditions.mayHaveTwoHolders || nowMs < this.conditions.excusedUntilMs) return;
+    this.violations.add('two holders', excess);
   }
 
   /** Checks that a quorum holds the lock of a valid lease, and that no renewal succeeds once the lock is gone. */

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { clusterFaults, clusters } from './clusterSteps';
 import { heldLocks } from './heldLocks';
+import { loweredPermits } from './loweredPermits';
 import { SHARED } from './mixes';
 import { movedNames } from './movedNames';
 import { procedures, roundTrips } from './procedures';
@@ -104,6 +105,7 @@ const MIXES = {
   procedures,
   'one master to three and back': roundTrips,
   'readers and semaphores': sharing,
+  'lowered permits': loweredPermits,
   queues,
   regions,
   ...SHARED,
