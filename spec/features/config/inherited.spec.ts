@@ -26,32 +26,32 @@ describe('A setting that is inherited or a getter of a class', () => {
   const prefixed = { key_prefix: 'shop:' };
 
   const rows: [title: string, config: unknown, names: string[], options?: object][] = [
-    ['the second argument', uri, ['options.key_prefix'], new Options()],
-    ['the options', { uri, options: new Options() }, ['options.key_prefix']],
+    ['the second argument', uri, ['options.ttl', 'options.key_prefix'], new Options()],
+    ['the options', { uri, options: new Options() }, ['options.ttl', 'options.key_prefix']],
     ['defaults of defaults', uri, ['options.retryCount'], inherit(inherit({ retryCount: 9 }))],
     ['a hidden property', uri, ['options.quorum'], Object.defineProperty({}, 'quorum', { value: 1 })],
-    ['a whole section', inherit({ options: prefixed }, { uri }), ['options.key_prefix']],
+    ['a whole section', inherit({ options: prefixed }, { uri }), ['options']],
+    ['a section beside a second argument', inherit({ options: prefixed }, { uri }), ['options'], { ttl: 99 }],
+    ['a section with only a logger', inherit({ options: { logger: console } }, { uri }), []],
     ['a dotted key', inherit({ 'options.key_prefix': 'x' }, { uri }), ['options.key_prefix']],
     ['the top level', inherit({ db: 2, port: 7000, tls: {} }, { host }), ['db', 'port', 'tls']],
     ['a connection', { connection: inherit({ database: 2 }, { host }) }, ['connection.database']],
     ['a list', [uri, inherit({ db: 2 }, { host })], ['connections.1.db']],
     ['socket options', { socket: inherit({ port: 7000 }, { host }) }, ['socket.port']],
-    ['a further master', { connections: inherit({ b: 'redis://b' }, { a: uri }) }, ['connections.b']],
     ['all masters', inherit({ connections: [uri] }), ['connections']],
     ['discovery', { connection: inherit({ db: 2 }, { discovery_key: 'k' }) }, ['connection.db']],
-    ['misplaced settings', inherit({ db: 3, keyPrefix: 'x' }, { connections: uri }), ['db', 'keyPrefix']],
-    ['a database among the options', uri, ['options.db'], inherit({ db: 3 })],
+    ['a misplaced prefix', inherit({ keyPrefix: 'x' }, { connections: uri }), ['keyPrefix']],
+    ['a prefix in a connection', [inherit({ keyPrefix: 'x' }, { uri })], ['connections.0.keyPrefix']],
+    ['other names for settings in use', inherit({ database: 0, ssl: true }, { host, db: 0, tls: true }), []],
     ['a part of the prefix in use', inherit({ keyPrefix: 'shop:' }, { uri }), [], { key_prefix: 'shop:locks:' }],
     ['an overridden default', uri, [], inherit({ key_prefix: 'other:' }, prefixed)],
-    ['default values', inherit({ db: 0, port: 6379, tls: undefined }, { host }), []],
-    ['parts of the URI', inherit({ host, port: 7000, db: 2 }, { uri }), []],
+    ['parts of the URI', inherit({ host, port: 7000, db: 2, tls: false }, { uri }), []],
     ['parts of the socket options', inherit({ host, port: 7000 }, { socket: { host, port: 7000 } }), []],
-    ['one of several', inherit({ port: 6379, db: 2 }, { host }), ['db']],
     ['a method', inherit({ db: () => 2 }, { host }), []],
     ['a client', [inherit({ db: 2 }, { options: { host }, duplicate() {} })], []],
     ['the prefix in use', inherit({ keyPrefix: 'shop:' }, { uri }), [], prefixed],
     ['options that a logger applies', inherit({ options: { ...prefixed, logger: console } }, { uri }), []],
-    ["the application's settings", inherit({ url: 'https://shop', db: { name: 'shop' } }, { host }), []],
+    ["the application's settings", inherit({ url: 'https://shop', db: {}, port: 80 }, { connections: uri }), []],
     ['a URL', [new URL(uri)], []],
     ['ConfigParams', ConfigParams.fromValue({ connection: { uri }, options: prefixed }), []],
   ];
@@ -61,60 +61,41 @@ describe('A setting that is inherited or a getter of a class', () => {
     });
   }
 
-  it('is not applied, and the warning says if applying it would move the locks', () => {
+  it('is not applied, and the warning says where a prefix belongs', () => {
     const { connections, options, warnings } = parseConfig(
       inherit({ db: 2 }, { host }),
       inherit({ ...prefixed, ttl: 99 }),
     );
     expect([connections[0]?.endpoint?.db, options.keyPrefix, options.ttlMs]).to.deep.equal([0, '', 30_000]);
-    expect(warnings.map((line) => line.includes('move the locks'))).to.deep.equal([true, true, false]);
-    expect(parseConfig(inherit({ connections: [uri] }, { host })).warnings.join()).to.include('move the locks');
+    expect(warnings.join()).to.include('move the locks').and.include('as options.key_prefix');
   });
 
-  it('is not read unless it has the name of a setting', () => {
-    let readCount = 0;
-    parseConfig(inherit(Object.defineProperty({}, 'mailer', { get: () => (readCount += 1) }), { host }));
-    expect(readCount).to.equal(0);
-  });
-
-  it("is not read if it is the application's database, socket or cluster, which a getter may connect to", () => {
+  it('is never read, because a getter may connect, throw or exit', () => {
     const get = spy();
-    for (const own of [{ connections: uri }, { connection: { host } }])
-      for (const name of ['db', 'database', 'socket', 'cluster'])
-        parseConfig(inherit(Object.defineProperty({}, name, { get }), own));
+    const names = ['db', 'database', 'port', 'url', 'tls', 'socket', 'cluster', 'ttl', 'key_prefix', 'mailer'];
+    const getters = Object.defineProperties({}, Object.fromEntries(names.map((name) => [name, { get }])));
+    const connection = inherit(getters, { host });
+    for (const config of [connection, { connection }, inherit(getters, { connections: uri })])
+      expect(namesIn(parseConfig(config, inherit(getters)).warnings)).to.include('options.ttl');
     expect(get.callCount).to.equal(0);
   });
 
-  it("leaves the members of the application's database alone", () => {
-    const get = spy();
-    const db = Object.defineProperty({}, 'pool', { get, enumerable: true });
-    parseConfig(inherit({ db }, { host }));
-    parseConfig(inherit({ db, socket: db, cluster: db }, { connections: uri }));
-    expect(get.callCount).to.equal(0);
-  });
-
-  it('has advice that names the right section, because the parser would refuse it in a wrong one', () => {
-    const [ofDatabase, ofPrefix] = parseConfig(inherit({ db: '3', keyPrefix: 'x' }, { connections: uri })).warnings;
-    expect(ofDatabase).to.include('in each connection or its URI');
-    expect(ofPrefix).to.include('as options.key_prefix');
-  });
-
-  it('is read if it is a getter of the database beside an address', () => {
-    const connection = inherit(Object.defineProperty({}, 'db', { get: () => 2 }), { host });
-    expect(namesIn(parseConfig(connection).warnings)).to.deep.equal(['db']);
-    expect(namesIn(parseConfig({ connection }).warnings)).to.deep.equal(['connection.db']);
+  it('is not looked for in a proxy, which may throw for an unknown name as that of envalid does', () => {
+    const strict =
+      (trap: 'get' | 'has' | 'getOwnPropertyDescriptor') =>
+      (target: object, name: string): never =>
+        (name in target ? Reflect[trap](target, name) : expect.fail(`${name} is not set`)) as never;
+    const options = new Proxy(
+      { retries: 2 },
+      { get: strict('get'), has: strict('has'), getOwnPropertyDescriptor: strict('getOwnPropertyDescriptor') },
+    );
+    expect(new Redlock([new Redis({ host, lazyConnect: true })], { options }).settings.retryCount).to.equal(2);
   });
 
   it('is not called safe to remove, because the application may have built its client from it', () => {
     const options = new Options();
     const client = new Redis({ host, keyPrefix: options.key_prefix, lazyConnect: true });
     expect(parseConfig(client, options).warnings.join()).to.include('so would removing it').and.include(STOP_FIRST);
-  });
-
-  it('causes no unhandled rejection if it is a promise', async () => {
-    const get = (): Promise<never> => Promise.reject(new Error('DATABASE_URL is not set'));
-    expect(parseConfig(inherit(Object.defineProperty({}, 'db', { get }), { host })).warnings).to.deep.equal([]);
-    await new Promise((resolve) => setImmediate(resolve));
   });
 
   it('is not read again if it has supplied a client, because it may create one each time', () => {
@@ -133,7 +114,7 @@ describe('A setting that is inherited or a getter of a class', () => {
         const redlock = new Redlock([client], { options: Object.assign(new Options(), own) });
         expect(await redlock.using([key], 30_000, () => existsOnAll(masters, key))).to.equal(true);
       }
-      expect(namesIn(warnings)).to.deep.equal(['options.key_prefix']);
+      expect(namesIn(warnings)).to.deep.equal(['options.ttl', 'options.key_prefix']);
     } finally {
       await plain.quit();
     }
