@@ -17,6 +17,8 @@ interface NodeRedisClient {
   readonly offline_queue?: CommandQueue;
   /** Version 4 and later: true from `connect()` until the client is closed. */
   readonly isOpen?: boolean;
+  /** Recent versions: `host:port/db-random`, with the database that the client selects when it connects. */
+  readonly _clientId?: string;
   readonly options?: { readonly legacyMode?: boolean };
   /** Version 4 in legacy mode: the promise-based API. The getter throws in any other mode. */
   readonly v4?: NodeRedisClient;
@@ -53,7 +55,9 @@ export async function selectedDatabase(
   const fallback = Number(configured) || 0;
   if (isSentinelClient(client)) return { db: fallback, warning: null };
   let db: number;
+  let conflict: string | null = null;
   try {
+    conflict = databaseConflictWarning(client as NodeRedisClient, path, fallback);
     db = (await nodeRedisDatabase(client as NodeRedisClient, signal)) ?? fallback;
   } catch {
     signal?.throwIfAborted();
@@ -61,13 +65,24 @@ export async function selectedDatabase(
       `Could not find out which database the client in ${path} has selected, because CLIENT INFO failed or got no ` +
       'reply in time. The lock uses database 0. To choose the database and remove this warning, pass the database ' +
       `option to createClient(). A database other than 0 moves the locks. ${STOP_FIRST}`;
-    return { db: fallback, warning: configured === null ? warning : null };
+    return { db: fallback, warning: configured === null ? warning : conflict };
   }
   const warning =
     `The client in ${path} was created for database ${fallback} but has selected database ${db}, so the lock uses ` +
     `database ${db}. Earlier releases of this library use database ${fallback} for this client and do not see these ` +
     `locks, so stop any process that still runs one. To remove this warning, create the client for database ${db}`;
-  return { db, warning: db === fallback ? null : warning };
+  return { db, warning: conflict ?? (db === fallback ? null : warning) };
+}
+
+/** Since version 5, a URL that ends in `/0` overwrites `database` in the options, but the client still selects it. */
+function databaseConflictWarning({ _clientId = '' }: NodeRedisClient, path: string, configured: number): string | null {
+  const initial = Number(/\/(\d+)-\w+$/.exec(_clientId)?.[1] ?? configured);
+  if (initial === configured) return null;
+  return (
+    `The client in ${printable(path)} connects to database ${initial}, but its URL or options say ${configured}. A ` +
+    `lock that opens while the client is not connected uses database ${configured}, and does not exclude the others. ` +
+    `End the client's URL with /${initial}, which can move the locks. ${STOP_FIRST}`
+  );
 }
 
 /** A cluster of Valkey 9 can have several databases. Following the client would move the locks of running processes. */

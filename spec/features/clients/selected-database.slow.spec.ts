@@ -104,4 +104,27 @@ describe('A client that has selected another database', () => {
     await open(await connect('redis', credentials));
     expect(count()).to.equal(1);
   });
+
+  for (const name of ['redis', 'redis6']) {
+    for (const [state, used, login] of [
+      ['connected', 'db2', {}],
+      ['not connected', 'db0', null],
+      ['denied CLIENT INFO', 'db0', { username: 'limited', password: 'secret' }],
+    ] as const) {
+      it(`warns of a database beside a URL with /0, with advice that works, if ${name} is ${state}`, async () => {
+        const databasesWith = async (path: string): Promise<string[]> => {
+          const options = { url: url + path, database: 2, ...login };
+          return databasesUsedBy(login ? await connect(name, options) : load(name).createClient(options));
+        };
+        expect(await databasesWith('/0')).to.deep.equal([used]);
+        expect(warnings.join()).to.include('URL with /2');
+        await cleanups.pop()?.();
+        await server.command('FLUSHALL');
+        warnings = [];
+
+        expect(await databasesWith('/2')).to.deep.equal(['db2']);
+        expect(warnings.join()).not.to.include('database');
+      });
+    }
+  }
 });
