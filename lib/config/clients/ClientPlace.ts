@@ -12,7 +12,7 @@ type SocketAddress = Pick<ClientSettings, 'host' | 'port' | 'path'>;
 
 /** The members of a client of `redis` (node-redis) 4 or later that reveal its address. */
 interface NodeRedisClient {
-  readonly options?: { readonly url?: string; readonly socket?: SocketAddress };
+  readonly options?: SocketAddress & { readonly url?: string; readonly socket?: SocketAddress };
   readonly isOpen?: boolean;
   /** Recent versions: `host:port/db-random` as of the client's creation, with `unknown` for a missing part. */
   readonly _clientId?: string;
@@ -61,7 +61,8 @@ export class ClientPlace implements PlaceCheck {
   describeSharedSocket(lockAddress: string): string | null {
     const origin = this.#currentOrigin();
     if (origin === null) return null;
-    const written = lockAddress === origin.address ? formatSocketAddress(origin.socket) : lockAddress;
+    const written =
+      lockAddress === origin.address ? formatSocketAddress(origin.socket, this.#client.options) : lockAddress;
     if (written === origin.address) return null;
     return printable(
       `The client in ${this.path} was created for ${origin.address}, but ${written} has been written into its ` +
@@ -90,13 +91,17 @@ export class ClientPlace implements PlaceCheck {
   }
 }
 
-function addressAtCreation({ options: { url = '', socket } = {}, _clientId = '' }: NodeRedisClient): string {
+function addressAtCreation({ options = {}, _clientId = '' }: NodeRedisClient): string {
+  const { url = '', socket } = options;
   const recorded = /^(.*):(\w+)\/\w+-\w+$/.exec(_clientId)?.map((part) => (part === 'unknown' ? null : part));
-  if (recorded) return formatSocketAddress({ path: socket?.path, host: recorded[1], port: recorded[2] });
-  if (!URL.canParse(url)) return formatSocketAddress({ ...socket });
+  if (recorded) return formatSocketAddress({ path: socket?.path, host: recorded[1], port: recorded[2] }, options);
+  if (!URL.canParse(url)) return formatSocketAddress({ ...socket }, options);
   const { hostname, port } = new URL(url);
-  return formatSocketAddress({ ...socket, host: hostname, ...(port !== '' && { port }) });
+  return formatSocketAddress({ ...socket, host: hostname, ...(port !== '' && { port }) }, options);
 }
 
-const formatSocketAddress = (socket: SocketAddress): string =>
-  socket.path || formatHostAndPort(toAddress(socket, DEFAULT_PORT));
+/** What `socket` lacks, the lock reads from the options beside it, where `redis` 3 had the address. */
+const formatSocketAddress = ({ path, host, port }: SocketAddress, beside: SocketAddress = {}): string =>
+  path ||
+  beside.path ||
+  formatHostAndPort(toAddress({ host: host ?? beside.host, port: port ?? beside.port }, DEFAULT_PORT));

@@ -126,4 +126,18 @@ describe('A client whose options change', () => {
 
     expect(await serverOf(lock)).to.equal(0);
   });
+
+  for (const name of ['redis', 'redis6']) {
+    it(`is not suspected merely because a part of the address is outside the socket object of ${name}`, async () => {
+      const port = portOf(0);
+      for (const options of [
+        { host, socket: { port } },
+        { port, socket: { host } },
+        { host, port, socket: {} },
+      ])
+        expect(await serverOf(await open(load(name).createClient(options)))).to.equal(0);
+
+      expect(aboutClient()).to.deep.equal([]);
+    });
+  }
 });
