@@ -38,7 +38,7 @@ export interface ClientSettings {
   readonly enableTLSForSentinelMode?: Maybe<boolean>;
   readonly natMap?: Maybe<NatMap>;
   /** The seed nodes. Only set for a cluster client. */
-  readonly nodes?: readonly ClientSettings[];
+  readonly nodes?: Maybe<readonly ClientSettings[]>;
 }
 
 /** Maps an address that Sentinels or a cluster announce to the address at which the application can reach it. */
@@ -159,10 +159,17 @@ export function readClientSettings(client: object, path: string): ClientSettings
   if (isCluster(client)) return clusterSettings(client, path);
   if (isSentinelClient(client)) return sentinelSettings(sentinelOptions(client) as NodeRedisSentinelSettings | null);
   const { options = {}, connection_options } = client as Client;
-  if (connection_options !== undefined) return fromNodeRedis3(client);
-  if (!hasMethod(client, 'defineCommand')) return fromNodeRedis(options);
-  return { ...fromIoredis(options), db: trackedDatabase(client) ?? options.db };
+  if (connection_options === undefined && hasMethod(client, 'defineCommand'))
+    return { ...fromIoredis(options), nodes: usableList(options.nodes), db: trackedDatabase(client) ?? options.db };
+  const own = connection_options === undefined ? fromNodeRedis(options) : fromNodeRedis3(client);
+  return { ...own, nodes: usableList(own.nodes), sentinels: own.name ? usableList(own.sentinels) : null };
 }
+
+/**
+ * A standalone client keeps options that it ignores, such as the `nodes: []` of a configuration that also serves a
+ * cluster. A list with entries still applies, because running processes may have their locks on those servers.
+ */
+const usableList = <T>(list: T): T | null => (Array.isArray(list) && list.length > 0 ? list : null);
 
 /** The database that a client of `ioredis` or `iovalkey` has selected. Other clients and unused ones do not tell. */
 export function trackedDatabase(client: object): number | undefined {
