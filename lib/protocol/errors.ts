@@ -123,11 +123,12 @@ const REPLY_KINDS: readonly (readonly [RegExp, MasterErrorKind])[] = [
 
 /**
  * The script's SHA-1 and line number, which Redis adds to an error. Redis 7 and later append them. Redis 6 prepends
- * them, and gives only the line number if the script caught the error. Valkey 9.1 omits the SHA-1.
+ * them, and gives only the line number if the script caught the error. Valkey 9.1 omits the SHA-1. Dragonfly uses the
+ * form of Redis 6, without the `f_`.
  */
 const SCRIPT_LOCATION = new RegExp(
   String.raw` script: (?:[0-9a-f]{40}, ?)?on @user_script:\d+\.?$|` +
-    String.raw`^(?:ERR Error running script \(call to f_[0-9a-f]{40}\): )?(?:@user_script: ?\d+: )+-?`,
+    String.raw`^(?:ERR Error running script \(call to (?:f_)?[0-9a-f]{40}\): )?(?:@user_script: ?\d+: )+-?`,
   'g',
 );
 

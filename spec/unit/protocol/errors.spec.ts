@@ -65,6 +65,7 @@ const REPLIES: readonly (readonly [MasterErrorKind, servers: string, reply: stri
   ['read-only', 'Redis', READONLY],
   ['read-only', 'Redis 6, in a script', redis6Early(`-${READONLY}`)],
   ['read-only', 'Redis 6, caught by a script', redis6Caught(`-${READONLY}`)],
+  ['read-only', 'Dragonfly, in a script', `ERR Error running script (call to ${SHA}): @user_script:3: -${READONLY}`],
   ['read-only', 'Redis 7 and 8, in a script', redis7(READONLY)],
   ['not-persisting', 'Redis', MISCONF],
   ['not-persisting', 'Redis', MISCONF_AOF],
