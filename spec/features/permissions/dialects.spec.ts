@@ -4,7 +4,7 @@ import { HostileMaster, type ReplyScript } from '../../support/HostileMaster';
 import { addressesOf, collectWarnings, GENEROUS_TIMEOUTS, LONG, useLocks } from '../../support/locks';
 import { RedisServer } from '../../support/RedisServer';
 import { until } from '../../support/until';
-import { inBackground } from '../../support/waiting';
+import { inBackground, rejectionOf } from '../../support/waiting';
 
 const errorReply = (text: string): Buffer => Buffer.from(`-${text}\r\n`);
 
@@ -78,4 +78,18 @@ describe('A server with its own words for a denial', () => {
       expect(warnings.join()).not.to.include('CLIENT');
     });
   }
+
+  it('is sent the password with AUTH if it replies NOAUTH to HELLO, which is an error only without one', async () => {
+    backend = await RedisServer.start({ args: ['--requirepass', 'secret', '--rename-command', 'HELLO', ''] });
+    server = await HostileMaster.start(
+      (name) => (name === 'HELLO' ? errorReply('NOAUTH Authentication required.') : null),
+      backend.port,
+    );
+    const openWith = (login: string): Promise<RedisLock> =>
+      locks.open({ uri: `redis://${login}127.0.0.1:${server.port}` }, collectWarnings([]));
+
+    expect(String(await rejectionOf(openWith('')))).to.include('add the password');
+    expect(String(await rejectionOf(openWith(':wrong@')))).to.include('WRONGPASS');
+    expect(await (await openWith(':secret@')).tryAcquireLock(null, 'key', LONG)).to.equal(true);
+  });
 });
