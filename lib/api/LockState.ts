@@ -56,6 +56,8 @@ export class LockState {
 
   setReferences(references: IReferences): void {
     this.#references = references;
+    // A new logger has not seen the earlier warnings.
+    this.lifecycle.warnings.clear();
   }
 
   /** The session for a call that opens the lock on first use. See {@link Lifecycle.openForCall}. */

@@ -6,7 +6,7 @@ import { findComponents, type IReferences } from '../contract/References';
 import type { ILogger, ITracer } from '../contract/component';
 import { diagnosticsChannelSink, tracerSink } from './tracing';
 import { ignoreRejection, type EventSink, type LockEvent, type WarningFields } from './LockEvent';
-import { loggerSink, plainLoggerSink, type PlainLogger, processWarningSink } from './logging';
+import { formatWarning, loggerSink, plainLoggerSink, type PlainLogger, processWarningSink } from './logging';
 import { limitLosses } from './lossLimit';
 import { countersSink, type PlainCounters, startCounters } from './metrics';
 import { instrumentation } from './telemetry';
@@ -23,8 +23,11 @@ export interface ObserverOptions {
  */
 export class Observer {
   readonly #sinks: readonly EventSink[];
+  readonly #sinksWithoutLogs: readonly EventSink[];
   readonly #warnedCauses = new Set<string>();
   readonly hasCounters: boolean;
+  /** If it is set, it collects the logged warnings, and a repetition is only counted and published. */
+  loggedWarnings: Set<string> | null = null;
 
   /** @param name the lock's name in log lines and gauges, or null if it has none */
   constructor(
@@ -40,24 +43,34 @@ export class Observer {
       ...new Set([...find<PlainCounters>('counters'), ...(options.counters ? [options.counters] : [])]),
     ];
     counters.forEach(startCounters);
-    this.#sinks = [
-      ...(logs.length === 0 ? [processWarningSink(prefix)] : logs).map(limitLosses),
+    this.#sinksWithoutLogs = [
       ...counters.map((component) => countersSink(component, name)),
       ...find<ITracer>('tracer').map(tracerSink),
       diagnosticsChannelSink,
       (event) => instrumentation.telemetry?.record(event),
     ];
+    if (logs.length === 0) logs.push(processWarningSink(prefix));
+    this.#sinks = [...logs.map(limitLosses), ...this.#sinksWithoutLogs];
     this.hasCounters = counters.length > 0;
   }
 
   emit(event: LockEvent): void {
-    for (const sink of this.#sinks) {
+    for (const sink of this.#isRepetition(event) ? this.#sinksWithoutLogs : this.#sinks) {
       try {
         ignoreRejection(sink(event));
       } catch {
         // There is nowhere to report this: the failing sink may be the logger itself.
       }
     }
+  }
+
+  #isRepetition(event: LockEvent): boolean {
+    const logged = this.loggedWarnings;
+    if (logged === null) return false;
+    // Once the log has said that a master is back, it must also report that master's next failure.
+    if (event.kind === 'master-ready' && event.isBack) logged.clear();
+    const warning = formatWarning(event);
+    return warning !== null && logged.size === logged.add(warning).size;
   }
 
   /** Emits one warning for each `cause`, so that a flapping master or a repeated call cannot flood the log. */

@@ -43,7 +43,7 @@ export function processWarningSink(prefix: string): EventSink {
 }
 
 /** Returns the message for an event that needs an operator's attention, or null for any other event. */
-function formatWarning(event: LockEvent): string | null {
+export function formatWarning(event: LockEvent): string | null {
   if (event.kind === 'warning') return printable(event.message);
   if (event.kind === 'forced')
     return (

@@ -10,8 +10,8 @@
  * | a call that opens on first use   | as long, or until its own timeout if that is later, but see `outage_timeout` |
  * | a probe (`isReady`, `getStatus`) | not at all                                                                   |
  *
- * An overdue opening goes on while a call is waiting for it. Starting again instead would repeat every warning, and
- * would never get through a start that takes longer than `connect_timeout`, as when Redis loads its data.
+ * An overdue opening goes on while a call is waiting for it. Starting again instead would never get through a
+ * start that takes longer than `connect_timeout`, as when Redis loads its data.
  *
  * `outage_timeout` limits the calls as it does on an open lock, as soon as the masters are known to be down. The
  * opening then goes on without them, so that a later call finds the lock open. Only the call that starts the very first
@@ -112,6 +112,8 @@ export class Lifecycle {
    * process that was started to find out what is wrong must not declare them a new installation.
    */
   isOnlyLooking = false;
+  /** What the failed openings have logged. Each retry of a call may start another, which would flood the log. */
+  readonly warnings = new Set<string>();
   #state: State = { kind: 'closed' };
   #closing = new AbortController();
   readonly #openCalls = new Set<Waiter>();
@@ -164,6 +166,7 @@ export class Lifecycle {
   onConfigured(): void {
     // A new configuration may name other masters, about which the failed openings say nothing.
     this.#forgetOutage();
+    this.warnings.clear();
     this.#warnOfUnusedConfig();
   }
 
@@ -363,8 +366,8 @@ export class Lifecycle {
       if (progress.isOverdue && this.owner.config() !== config) return false;
       return this.#reviewWaiters(progress, progress.lacksQuorum || performance.now() >= presumedDownMs);
     };
-    const { isOnlyLooking } = this;
-    const request = { context, config, references: this.owner.references(), signal: cancel.signal, isOnlyLooking };
+    const { isOnlyLooking, warnings } = this;
+    const request = { context, config, references: this.owner.references(), isOnlyLooking, warnings, shouldContinue };
     let follow!: (work: Promise<Session>) => void;
     const opened = new Promise<Session>((resolve) => (follow = resolve));
     const end = (next: State, isOutage: boolean): void => {
@@ -384,7 +387,9 @@ export class Lifecycle {
     // status, would start a second opening, whose connections nothing would close.
     this.#state = opening;
     // The connections outlive the request that opens them.
-    follow(runDetached(openSession, { ...request, gauges: this.#gauges, onNoQuorum: keepStatus, shouldContinue }));
+    follow(
+      runDetached(openSession, { ...request, gauges: this.#gauges, onNoQuorum: keepStatus, signal: cancel.signal }),
+    );
     return opening;
   }
 

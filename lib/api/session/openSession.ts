@@ -26,6 +26,7 @@ interface OpenRequest {
   readonly signal: AbortSignal;
   readonly isOnlyLooking: boolean;
   readonly gauges: GaugePublisher;
+  readonly warnings: Set<string>;
   /** Receives the state of the masters if they did not reach a quorum, and while the opening is overdue. */
   readonly onNoQuorum: (status: LockStatus) => void;
   /** Is asked repeatedly while there is no quorum, and decides whether to keep waiting for one. */
@@ -40,6 +41,7 @@ interface OpenRequest {
 export async function openSession(request: OpenRequest): Promise<Session> {
   const { context, config, references, signal, gauges, onNoQuorum, shouldContinue } = request;
   const observer = new Observer(references, config.name, config.observers());
+  observer.loggedWarnings = request.warnings;
   const warn = (message: string | null): void => {
     if (message !== null) observer.emit({ kind: 'warning', context, message });
   };
@@ -85,6 +87,8 @@ export async function openSession(request: OpenRequest): Promise<Session> {
       await masterSet.close();
       throw error;
     }
+    observer.loggedWarnings = null;
+    request.warnings.clear();
     warn(countInstance(config.connections, masterSet));
     const session = new Session(config.options, masterSet, observer);
     gauges.show(() => session.gauges());
