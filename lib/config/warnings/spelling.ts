@@ -67,13 +67,14 @@ export function describeUnknownKey(section: Section, key: string, known: readonl
   const problem = MISUSED_OBJECTS.get(first);
   if (problem !== undefined) return `${section.fullKey(first)} is ignored because ${problem}`;
   if (section.fullKey(key) === 'options.timeout') return MISPLACED_TIMEOUT;
-  // Users often put an option at the top level.
-  const option = KNOWN_OPTIONS.find((name) => section.path === '' && normalizeKey(name) === normalizeKey(key));
-  const suggestion = option === undefined ? closestKey(key, known) : `options.${option}`;
+  // Users often put an option at the top level, or in a connection, where a client has its `connectTimeout`.
+  const option = KNOWN_OPTIONS.find((name) => normalizeKey(name) === normalizeKey(key.replace(/^socket\./, '')));
+  const closest = closestKey(key, known);
+  const suggestion = option === undefined ? closest && section.fullKey(closest) : `options.${option}`;
   const generalAdvice =
     section.path === 'options'
       ? `. The options are ${OPTION_KEYS.join(', ')}, logger, counters`
       : '. Check its spelling, or remove it';
-  const hint = suggestion === null ? generalAdvice : `: did you mean \`${section.fullKey(suggestion)}\`?`;
+  const hint = suggestion === null ? generalAdvice : `: did you mean \`${suggestion}\`?`;
   return `${printable(section.fullKey(key))} is not a known setting and is ignored${hint}`;
 }
