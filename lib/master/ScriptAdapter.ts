@@ -77,6 +77,7 @@ export class ScriptAdapter {
     return this.replacements.channel ? CHANNEL_PREFIX + this.prefix + name.slice(CHANNEL_PREFIX.length) : name;
   }
 
+  /** Few scripts contain each text, so a miss is no error. `ScriptAdapter.spec.ts` checks that none is overlooked. */
   #rewrite(original: string): string {
     const { guard, channel, clock } = this.replacements;
     let source = original.replaceAll(`'${GUARD_KEY}'`, luaString(this.guardKey));
