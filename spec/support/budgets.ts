@@ -1,13 +1,11 @@
 import { CallBudget } from '../../lib/acquire/CallBudget';
+import { readOptions } from '../../lib/config/LockOptions';
+import { Section } from '../../lib/config/Section';
 
 /** The library's defaults, without jitter. */
 export const BUDGET_OPTIONS: CallBudget['options'] = {
-  retries: 3,
-  retriesAreSet: false,
-  retryTimeoutMs: 100,
+  ...readOptions(Section.from({})),
   retryJitterMs: 0,
-  outageTimeoutMs: Infinity,
-  nodeTimeoutMs: 500,
 };
 
 /** The budget of a call on masters without an outage. */

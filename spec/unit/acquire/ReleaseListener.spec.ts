@@ -4,7 +4,8 @@ import { KeyReservations } from '../../../lib/acquire/KeyReservations';
 import { LocalQueues } from '../../../lib/acquire/LocalQueues';
 import { ReleaseListener } from '../../../lib/acquire/ReleaseListener';
 import type { RetrySchedule } from '../../../lib/acquire/RetrySchedule';
-import type { LockOptions } from '../../../lib/config/LockOptions';
+import { type LockOptions, readOptions } from '../../../lib/config/LockOptions';
+import { Section } from '../../../lib/config/Section';
 import type { Subscriber } from '../../../lib/master/connection/Subscription';
 import { permitKey, semaphoreOf } from '../../../lib/protocol/lockKinds';
 import type { MasterSet } from '../../../lib/quorum/MasterSet';
@@ -58,8 +59,8 @@ describe('ReleaseListener', () => {
     const rounds = { leaveWaitQueues };
     const toMastersTime = (): undefined => undefined;
     const masterSet = { masters, quorum: 2, rounds, owner: 'us', toMastersTime } as unknown as MasterSet;
-    const options = { notify: true, retryTimeoutMs: 100, retryJitterMs: 50, keyPrefix: 'app:', ...overrides };
-    return new ReleaseListener(masterSet, options as LockOptions, queues);
+    const options = { ...readOptions(Section.from({})), keyPrefix: 'app:', ...overrides };
+    return new ReleaseListener(masterSet, options, queues);
   }
 
   it('subscribes to the same channel on every master, however many calls ask it to', () => {
