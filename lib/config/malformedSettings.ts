@@ -3,7 +3,7 @@ import { configError } from '../contract/configErrors';
 import { ErrorCode } from '../contract/ErrorCode';
 import { SAFETY_DEFAULTS } from './LockOptions';
 import { normalizeKey, type Section } from './Section';
-import { FOREIGN_NAMES } from './warnings/spelling';
+import { FOREIGN_NAMES } from './spelling';
 
 /**
  * Returns the advice for an error about a setting, given the way to apply it. Running processes may be ignoring the

@@ -6,7 +6,7 @@ import { CONNECTION_KEYS, SERVER_LIST_KEYS } from '../ConnectionConfig';
 import { CREDENTIAL_KEYS } from '../credentials';
 import { KNOWN_OPTIONS } from '../LockOptions';
 import { Section } from '../Section';
-import { isKnown } from '../warnings/spelling';
+import { isKnown } from '../spelling';
 import { TLS_KEYS } from '../tls/tls';
 
 /** Matches the path of a section that may hold the options of a client. */

@@ -3,7 +3,7 @@ import { createClient } from 'redis';
 import { readConnection } from '../../../lib/config/ConnectionConfig';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { Section } from '../../../lib/config/Section';
-import { discoveredSettingWarnings } from '../../../lib/config/warnings/unreadSettings';
+import { discoveredSettingWarnings } from '../../../lib/config/unreadSettings';
 import { collectWarnings, LONG, useLocks, useMasters } from '../../support/locks';
 
 describe('A URI with the parameter db, which a client of redis ignores', () => {

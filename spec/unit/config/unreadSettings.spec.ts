@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
-import { parseConfig } from '../../../../lib/config/LockConfig';
-import { configErrorOf, configMessageOf } from '../../../support/configErrorOf';
-import { useWording } from '../../../support/wording';
+import { parseConfig } from '../../../lib/config/LockConfig';
+import { configErrorOf, configMessageOf } from '../../support/configErrorOf';
+import { useWording } from '../../support/wording';
 
 const expectWording = useWording(__filename);
 
