@@ -93,7 +93,10 @@ export function countAsWaiter(open: OpenLock, keys: readonly string[]): () => vo
 }
 
 /** Writes the commands that are held back for a batch, because code that may block for long is about to run. */
-export const flushCommands = (open: OpenLock): void => open.masterSet.sharedBatch.end();
+export function flushCommands({ masterSet }: OpenLock): void {
+  // A recipe may be given a lock of an earlier release, which cannot do this.
+  (masterSet.sharedBatch as { end?(): void } | undefined)?.end?.();
+}
 
 /** Asks the masters to report releases to this process, and returns whether any of them does. */
 export function subscribeToReleases({ releaseListener }: OpenLock): boolean {
