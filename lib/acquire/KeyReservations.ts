@@ -45,17 +45,17 @@ export class KeyReservations {
    * @param waitStartedMs when the call began to wait, on the monotonic clock
    */
   nextRequest(waitStartedMs: number): Pick<QueueEntry, 'reserveMs' | 'slowHolderId' | 'hasYielded'> {
+    if (this.#slowHolderId === null) return { reserveMs: 0, slowHolderId: '' };
     const nowMs = performance.now();
     if (nowMs >= this.reservedUntilMs) this.#slowHolderId = this.#holderId;
-    const wantsReservation = this.isMultiKey && this.#slowHolderId !== null;
     const lengthMs = Math.min(
       Math.max(MIN_RESERVATION_MS, WAIT_FRACTION * (nowMs - waitStartedMs)),
       MAX_RESERVATION_MS,
     );
-    this.#reserveMs = wantsReservation ? Math.ceil(lengthMs) : 0;
+    this.#reserveMs = this.isMultiKey ? Math.ceil(lengthMs) : 0;
     return {
       reserveMs: this.#reserveMs,
-      slowHolderId: this.#slowHolderId ?? '',
+      slowHolderId: this.#slowHolderId,
       ...(this.#hasYielded && { hasYielded: true }),
     };
   }

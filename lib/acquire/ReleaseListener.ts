@@ -88,14 +88,18 @@ export class ReleaseListener {
   ): QueueEntry {
     const takesAnyReservation = wantsPermit && queue.releaseMessages.reservedKey !== null;
     queue.releaseMessages.clear();
+    const { reserveMs, slowHolderId, hasYielded = false } = reservations.nextRequest(budget.startedMs);
     return {
       waiterId: this.#waiterIdOf(queue),
       startedMs: budget.startedMs,
       ticketMs: this.masterSet.toMastersTime(budget.startedMs),
       sharesClock: this.masterSet.masters[0]?.endpoint.target.kind === 'memory',
       queueTtlMs: Math.ceil(maxDelayMs) + QUEUE_ENTRY_GRACE_MS,
-      ...reservations.nextRequest(budget.startedMs),
-      ...(takesAnyReservation && { takesAnyReservation }),
+      reserveMs,
+      slowHolderId,
+      hasYielded,
+      takesAnyReservation,
+      isNew: queue.lastFailedAttempt === null,
     };
   }
 

@@ -4,6 +4,8 @@ import { createHash } from 'node:crypto';
 export interface Script {
   readonly source: string;
   readonly sha: string;
+  /** Names the script to a `memory://` server. It must not change, because the server may be another release's. */
+  readonly memoryId: string;
   /** Whether the reply contains whole lock tokens. Those are secrets, so such a reply must not be logged or traced. */
   readonly returnsTokens: boolean;
   /**
@@ -17,7 +19,8 @@ export interface Script {
 export type ScriptArgument = string | number;
 
 export function defineScript(source: string, { returnsTokens = false, isTimeCritical = false } = {}): Script {
-  return { source, sha: createHash('sha1').update(source).digest('hex'), returnsTokens, isTimeCritical };
+  const sha = createHash('sha1').update(source).digest('hex');
+  return { source, sha, memoryId: sha, returnsTokens, isTimeCritical };
 }
 
 /** Returns a Redis glob pattern that matches only this text. */

@@ -40,7 +40,10 @@ export interface LockKind {
 /** A lock token has three digits for the size of its semaphore. */
 export const MAX_PERMITS = 1000;
 
-export const ACQUIRE_MUTEX = defineScript(LUA.acquireMutex);
+export const ACQUIRE_MUTEX = {
+  ...defineScript(LUA.acquireMutex),
+  memoryId: 'e5869df49a01ffad316c4d18a0b68f5b3adbd150',
+};
 export const ACQUIRE_MULTI = defineScript(LUA.acquireMulti);
 export const ACQUIRE_READER = defineScript(LUA.acquireReader);
 export const ACQUIRE_PERMIT = defineScript(LUA.acquirePermit);
@@ -54,8 +57,10 @@ export const EXCLUSIVE: LockKind = {
   queuePrefix: '',
   tokenDigits: null,
   acquireScript: (keyCount) => (keyCount === 1 ? ACQUIRE_MUTEX : ACQUIRE_MULTI),
-  waiterArguments: (entry, keyCount) =>
-    keyCount === 1 ? [mustYield(entry)] : [mustYield(entry), entry.reserveMs, entry.slowHolderId],
+  waiterArguments: (entry, keyCount) => {
+    if (keyCount > 1) return [mustYield(entry), entry.reserveMs, entry.slowHolderId];
+    return entry.isNew === true ? [] : [mustYield(entry)];
+  },
 };
 
 export const READER: LockKind = {

@@ -10,7 +10,8 @@
   ARGV[4]  waiter id
   ARGV[5]  the caller's wait time (see lib/waitTime.lua)
   ARGV[6]  how long its queue entry stays valid without another attempt, in ms
-  ARGV[7]  '1' if the caller must yield a free key to an earlier waiter
+  ARGV[7]  '1' if the caller must yield a free key to an earlier waiter, or empty. Absent for a new waiter, which must
+           yield too
   Last     admission proof
 
   Replies:
@@ -35,12 +36,13 @@ local token, ttlMs, fencingToken, waiterId, waitTime, queueTtlMs, mustYield = un
 local value, failure = readLockKey(key)
 if failure then return failure end
 
-if not value and waiterId then
+-- A new waiter has not been refused, so it has no keepalive. Without a queue, it is like a caller that does not wait.
+if not value and waiterId and not mustYield then
   include('queueKeys')
-  if not hasQueueKeys(key, waiterId) then waiterId = nil end
+  if redis.pcall('exists', queueKey(key)) == 0 then waiterId = nil end
 end
 
-if not value and waiterId and mustYield == '1' then
+if not value and waiterId and mustYield ~= '' then
   include('yield')
   if yieldToEarlierWaiter(key, waiterId, waitTime, false) then
     include('enqueue')

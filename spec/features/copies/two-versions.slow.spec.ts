@@ -17,6 +17,24 @@ describe('The last release in the same process', () => {
     expect(await recipes.oncePer(lock.mutex('job'), LONG, () => 'done')).to.equal('done');
     expect(await recipes.singleFlight(lock)('price', miss)).to.equal(42);
   });
+
+  for (const creator of ['released', 'current']) {
+    it(`shares a memory:// server that the ${creator} version has created`, async () => {
+      const uri = `memory://created-by-${creator}`;
+      const released = new (releasedVersion(LAST_RELEASE).RedisLock)(uri);
+      const current = locks.create({ connection: { uri } });
+      try {
+        const [first, second] = creator === 'released' ? [released, current] : [current, released];
+        const lease = await first.mutex('key').acquire();
+        expect(await second.mutex('key').tryAcquire()).to.equal(null);
+        await lease.release();
+
+        expect(await second.mutex('key').withLock(() => 'locked')).to.equal('locked');
+      } finally {
+        await released.close();
+      }
+    });
+  }
 });
 
 describe('A release that shares no state, in the same process,', () => {

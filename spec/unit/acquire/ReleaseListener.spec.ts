@@ -127,7 +127,7 @@ describe('ReleaseListener', () => {
     const { queue } = queues.join(['reports'], semaphoreOf(5));
     const takesAnyReservation = () =>
       listener.buildQueueEntry(queue, fakeSchedule(), SINGLE_KEY, true).takesAnyReservation;
-    expect(takesAnyReservation()).to.equal(undefined);
+    expect(takesAnyReservation()).to.equal(false);
     subscriptions[2]?.listener?.onMessage('= us:app:reports redlock:place:2');
     expect(takesAnyReservation()).to.equal(true);
   });

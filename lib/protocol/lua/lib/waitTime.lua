@@ -1,5 +1,5 @@
 -- Reads a caller's wait time: how long it has waited so far, in ms, and optionally a space and its ticket. The ticket
--- is the start of the wait in microseconds since the epoch, and is the same for every master. See waitQueue.ts.
+-- is the start of the wait in microseconds since some whole second, and is the same for every master. See waitQueue.ts.
 
 -- Returns how long the caller has waited, and its ticket or nil.
 local function parseWaitTime(waitTime)
@@ -17,7 +17,7 @@ local function waitStartMicros(waitTime)
   -- The estimate is late by the time that the request has travelled, which differs from master to master.
   local estimate = time[1] * 1000000 + time[2] - waitedMs * 1000
   if not ticket then return estimate end
-  -- Correct the ticket only by whole seconds, normally none. A wrong ticket then gains or loses at most half a second,
+  -- Take only the whole seconds from the estimate. A wrong ticket then gains or loses at most half a second,
   -- and a master with a wrong clock moves all tickets alike, which keeps their order.
   return ticket + math.floor((estimate - ticket) / 1000000 + 0.5) * 1000000
 end

@@ -52,8 +52,8 @@ export const CALL_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'one master with a slow clock dates every ticket',
-    file: 'lib/admission/Admission.ts',
-    text: '[Math.floor(times.length / 2)]',
+    file: 'lib/admission/GuardStore.ts',
+    text: '[Math.floor(this.#originsMs.length / 2)]',
     replacement: '[0]',
     spec: 'spec/features/waiting/tickets.spec.ts',
     title: "follows the median of the masters' clocks",
