@@ -46,7 +46,7 @@ export class SharedBatch {
     this.#countLatestBatch(openedMs);
     this.#openedMs = openedMs;
     const waitsForTurn = this.#shortBatchCount >= MIN_SHORT_BATCHES && !this.#hasTurnEndedLate;
-    if (this.endsWithTick || !waitsForTurn) atEndOfTick(this.end);
+    if (this.#endsWithTick || !waitsForTurn) atEndOfTick(this.end);
     atEndOfTurn(() => {
       const nowMs = performance.now();
       this.#countLatestBatch(nowMs);
@@ -57,8 +57,8 @@ export class SharedBatch {
 
   /** Makes the open batch, or else the next one, end with its tick. */
   endWithTick(): void {
-    if (this.endsWithTick) return;
-    this.endsWithTick = true;
+    if (this.#endsWithTick) return;
+    this.#endsWithTick = true;
     if (this.#flushes.length > 0) atEndOfTick(this.end);
   }
 
@@ -72,6 +72,6 @@ export class SharedBatch {
   /** Writes the commands that are held back, and ends the open batch. */
   readonly end = (): void => {
     for (const flush of this.#flushes.splice(0)) flush();
-    this.endsWithTick = false;
+    this.#endsWithTick = false;
   };
 }
