@@ -4,6 +4,7 @@
  * because a timer for each would again make the work grow with their number.
  */
 import type { RetryOptions } from '../api/addOns';
+import { busyClockMs } from '../runtime/SlowStart';
 import { WakeableTimer } from '../runtime/WakeableTimer';
 
 /**
@@ -11,6 +12,12 @@ import { WakeableTimer } from '../runtime/WakeableTimer';
  * an attempt has ended, so without this, a call with little jitter would give up sooner than it does there.
  */
 export const ATTEMPT_ALLOWANCE_MS = 100;
+
+/**
+ * The allowance grows up to this much while the process is busy. With `redlock`, each retry of a burst then waits for
+ * those of all other calls, so a process with a CPU limit has longer to serve them.
+ */
+const MAX_BUSY_ALLOWANCE_MS = 300;
 
 /**
  * This part of the jitter is added to each delay. Some calls of a burst would draw long delays, and be served after the
@@ -24,6 +31,7 @@ export class RetryClock {
   /** When the current retry began, on the monotonic clock, and how long it lasts. */
   #startedMs = 0;
   #lengthMs = 0;
+  #startedBusyMs = Infinity;
   /** How long the line's attempts have taken during the current retry. */
   #attemptsMs = 0;
   /** Since when the line has waited for a reply, on the monotonic clock. Infinity between its attempts. */
@@ -43,8 +51,10 @@ export class RetryClock {
   start(): void {
     const { retryTimeoutMs, retryJitterMs } = this.schedule;
     const delayMs = Math.max(1, retryTimeoutMs + JITTER_FRACTION * retryJitterMs);
+    const busyMs = Math.min(busyClockMs() - this.#startedBusyMs, MAX_BUSY_ALLOWANCE_MS);
+    this.#startedBusyMs = busyClockMs();
     this.#startedMs = performance.now();
-    this.#lengthMs = delayMs + Math.min(this.#attemptsMs, ATTEMPT_ALLOWANCE_MS);
+    this.#lengthMs = delayMs + Math.min(this.#attemptsMs, Math.max(ATTEMPT_ALLOWANCE_MS, busyMs));
     this.#attemptsMs = 0;
     this.#timer.start(this.#lengthMs, null, (reason) => {
       if (reason !== 'timeout') return;

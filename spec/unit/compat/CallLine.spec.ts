@@ -88,6 +88,14 @@ describe('Many calls of the drop-in class for one key', () => {
     expect(longestMsIn(endings)).to.be.within(3_000, 3_500);
   });
 
+  it('get longer, but not without limit, in a process that is never idle', async () => {
+    Object.defineProperty(performance, 'nodeTiming', { value: { idleTime: 0 } });
+    const endings = await burst(800, await startHost());
+
+    expect(servedIn(endings)).to.be.below(800);
+    expect(longestMsIn(endings)).to.be.within(4_500, 5_500);
+  });
+
   it('leave a late call its whole delay, and no more', async () => {
     await holdElsewhere();
     const host = await startHost({ retryCount: 1, retryDelay: 1_000, retryJitter: 0 });
