@@ -4,28 +4,26 @@
  * new one may have copied from the others before our request reached them.
  */
 
-/** How often this process has learned of a new incarnation of each master. */
-const counts = new WeakMap<object, number>();
-const countOf = (master: object): number => counts.get(master) ?? 0;
+/** How often this process has learned of a new incarnation of any master. */
+let discardCount = 0;
+/** That count at each master's latest new incarnation. */
+const discardedAt = new WeakMap<object, number>();
 
-export const discardVotesInFlight = (master: object): void => void counts.set(master, countOf(master) + 1);
+export const discardVotesInFlight = (master: object): void => void discardedAt.set(master, (discardCount += 1));
 
-/** Remembers the incarnations of the masters at the start of a round, to tell later which votes still count. */
+/** Remembers when a round began, to tell later which votes still count. */
 export class StaleVoteCheck {
-  readonly #counts: readonly number[];
+  readonly #startedAt = discardCount;
 
-  constructor(private readonly masters: readonly object[]) {
-    this.#counts = masters.map(countOf);
-  }
+  constructor(private readonly masters: readonly object[]) {}
 
   /** Whether the vote of the master with this index counts. */
   isCurrent(index: number): boolean {
-    return countOf(this.masters[index] as object) === this.#counts[index];
+    return (discardedAt.get(this.masters[index] as object) ?? 0) <= this.#startedAt;
   }
 
-  /** Whether all votes count, as they usually do. This runs for every reply to a release, so it avoids a callback. */
+  /** Whether all votes count, as they usually do. */
   get areAllCurrent(): boolean {
-    for (let index = 0; index < this.#counts.length; index += 1) if (!this.isCurrent(index)) return false;
-    return true;
+    return discardCount === this.#startedAt || this.masters.every((_, index) => this.isCurrent(index));
   }
 }

@@ -95,9 +95,9 @@ function mustYield({ hasYielded }: QueueEntry): string {
 
 /** The kind of lock that a token was created for. A value that is not one of our tokens counts as an exclusive lock. */
 export function kindOf(token: string): LockKind {
+  if (token[KIND_OFFSET] !== SHARED_KIND_PREFIX) return EXCLUSIVE;
   const digits = token.slice(KIND_OFFSET, KIND_OFFSET + KIND_LENGTH);
-  if (digits === READER_KIND) return READER;
-  return digits.startsWith(SHARED_KIND_PREFIX) ? semaphoreOf(Number(digits.slice(1)) + 1) : EXCLUSIVE;
+  return digits === READER_KIND ? READER : semaphoreOf(Number(digits.slice(1)) + 1);
 }
 
 /** Whether the same name leads to the same Redis keys for both kinds. A semaphore and a mutex are different locks. */

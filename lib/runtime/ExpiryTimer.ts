@@ -35,7 +35,8 @@ export class ExpiryPoller {
 
   add(timer: ExpiryTimer): void {
     this.#polled.set(timer, null);
-    this.#timer.start(performance.now() + POLL_INTERVAL_MS);
+    const nowMs = performance.now();
+    this.#timer.start(nowMs + POLL_INTERVAL_MS, nowMs);
   }
 
   remove(timer: ExpiryTimer): void {

@@ -71,8 +71,7 @@ export class SharedTimer {
   constructor(private readonly onDue: (nowMs: number) => void) {}
 
   /** Makes the timer fire no later than `dueMs` on the monotonic clock. */
-  start(dueMs: number): void {
-    const nowMs = performance.now();
+  start(dueMs: number, nowMs = performance.now()): void {
     const wasClockSetBack = nowMs < this.#startedMs;
     // Fast path: the pending timer fires early enough. A fake timer is always restarted, because a test may have
     // deleted it without a trace.
