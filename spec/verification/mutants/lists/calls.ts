@@ -95,8 +95,8 @@ export const CALL_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a call ignores its signal while all rounds are in use',
     file: 'lib/acquire/Attempts.ts',
-    text: 'acquireQueue.wait(this.#budget.capacityDeadlineMs, signal)',
-    replacement: 'acquireQueue.wait(this.#budget.capacityDeadlineMs, null)',
+    text: 'acquireQueue.wait(budget.capacityDeadlineMs, this.request.signal,',
+    replacement: 'acquireQueue.wait(budget.capacityDeadlineMs, null,',
     spec: 'spec/unit/acquire/cancel-in-burst.spec.ts',
     title: 'throws the reason of its signal before any round has ended',
   },

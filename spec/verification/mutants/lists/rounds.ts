@@ -69,8 +69,8 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a lock is released before the end of keepFor',
     file: 'lib/quorum/Rounds.ts',
-    text: 'performance.now() + ttlMs + driftMs',
-    replacement: 'performance.now() + ttlMs - driftMs',
+    text: 'quorumLock.limitTtl(ttlMs) + driftMs',
+    replacement: 'quorumLock.limitTtl(ttlMs) - driftMs',
     spec: 'spec/unit/lease/storedLocks.spec.ts',
     title: 'is shortened to its keepFor',
   },
