@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
+import { spy } from 'sinon';
 import { RedisLock, Redlock } from '../../../lib';
 import { collectWarnings, GENEROUS_TIMEOUTS, LONG } from '../../support/locks';
 import { RedisServer } from '../../support/RedisServer';
@@ -29,9 +30,19 @@ describe('The warning of a lock that cannot open', () => {
   after(() => server.stop());
 
   it('is logged once for all calls and retries of the drop-in class', async () => {
-    const redlock = new Redlock([new Redis(uri)], { retryCount: 2, retryDelay: 1, retryJitter: 0, options });
+    const increment = spy();
+    const redlock = new Redlock([new Redis(uri)], {
+      retryCount: 2,
+      retryDelay: 1,
+      retryJitter: 0,
+      options: { ...options, counters: { increment } },
+    });
     try {
-      for (const key of ['app:1', 'app:2']) await rejectionOf(redlock.acquire([key], LONG));
+      // After the first failure, a call does not wait for the opening that it starts.
+      await until(async () => {
+        await rejectionOf(redlock.acquire(['app:1'], LONG));
+        return increment.args.filter(([name, step]) => String(name).includes('unavailable') && step === 1).length >= 3;
+      }, 'three openings have failed');
       expect(countIn(warnings)).to.equal(1);
     } finally {
       await redlock.quit();
@@ -71,5 +82,16 @@ describe('The warning of a lock that cannot open', () => {
     await lock.open(null);
 
     expect(warnings.filter((line) => line.includes('white space'))).to.have.lengthOf(2);
+  });
+
+  it('does not keep an open lock from repeating its warnings', async () => {
+    await setRules('~*');
+    for (let round = 0; round < 2; round += 1) {
+      const lease = await lock.mutex('key').acquire();
+      await server.command('DEL', 'key');
+      await lease.release();
+    }
+
+    expect(warnings.filter((line) => line.includes('already gone'))).to.have.lengthOf(2);
   });
 });
