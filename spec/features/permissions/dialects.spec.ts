@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { spy } from 'sinon';
 import type { RedisLock } from '../../../lib';
 import { HostileMaster, type ReplyScript } from '../../support/HostileMaster';
 import { addressesOf, collectWarnings, GENEROUS_TIMEOUTS, LONG, useLocks } from '../../support/locks';
@@ -81,14 +82,14 @@ describe('A server with its own words for a denial', () => {
 
   it('is sent the password with AUTH if it replies NOAUTH to HELLO, which is an error only without one', async () => {
     backend = await RedisServer.start({ args: ['--requirepass', 'secret', '--rename-command', 'HELLO', ''] });
-    server = await HostileMaster.start(
-      (name) => (name === 'HELLO' ? errorReply('NOAUTH Authentication required.') : null),
-      backend.port,
-    );
+    const reply = spy((name: string) => (name === 'HELLO' ? errorReply('NOAUTH Authentication required.') : null));
+    server = await HostileMaster.start(reply, backend.port);
     const openWith = (login: string): Promise<RedisLock> =>
-      locks.open({ uri: `redis://${login}127.0.0.1:${server.port}` }, collectWarnings([]));
+      locks.open({ uri: `redis://${login}127.0.0.1:${server.port}/3` }, collectWarnings([]));
 
     expect(String(await rejectionOf(openWith('')))).to.include('add the password');
+    // A fallback would repeat the handshake, and give up RESP3 for nothing.
+    expect(reply.withArgs('SELECT').callCount).to.be.at.most(reply.withArgs('HELLO').callCount);
     expect(String(await rejectionOf(openWith(':wrong@')))).to.include('WRONGPASS');
     expect(await (await openWith(':secret@')).tryAcquireLock(null, 'key', LONG)).to.equal(true);
   });
