@@ -53,7 +53,7 @@ describe('An instance that has waited once', () => {
       const { exists: checks = 0, ...after } = await commandsOf(lockOf(lock));
 
       expect(after).to.eql(before);
-      expect(checks - checksBefore).to.be.within(1, 2 * keyCount);
+      expect(checks - checksBefore).to.be.within(1, kind === 'mutex' ? 1 : 2 * keyCount);
     });
 
     for (const [left, deleted] of [
