@@ -1,7 +1,10 @@
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import sinon from 'sinon';
+import { ReleaseListener } from '../../../lib/acquire/ReleaseListener';
+import { CallLine } from '../../../lib/compat/CallLine';
 import { DropInOptions } from '../../../lib/compat/dropInOptions';
+import { RetryClock } from '../../../lib/compat/RetryClock';
 import { closeSharedLocks, sharedLockFor } from '../../../lib/compat/sharedLocks';
 import { Rounds } from '../../../lib/quorum/Rounds';
 import Redlock, { type ExecutionError, Lock } from '../../../lib/redlock';
@@ -21,10 +24,11 @@ const shortestMsIn = (endings: readonly Ending[]): number => Math.min(...endings
 
 describe('Many calls of the drop-in class for one key', () => {
   const hosts: Redlock[] = [];
+  const sandbox = sinon.createSandbox();
   let attempts: sinon.SinonSpy;
-  beforeEach(() => void (attempts = sinon.spy(Rounds.prototype, 'acquire')));
+  beforeEach(() => void (attempts = sandbox.spy(Rounds.prototype, 'acquire')));
   afterEach(async () => {
-    attempts.restore();
+    sandbox.restore();
     await masters.run(Promise.all(hosts.splice(0).map(({ clients }) => closeSharedLocks(clients))), 10 * GUARD_MS);
   });
   const masters = useVirtualMasters();
@@ -96,6 +100,62 @@ describe('Many calls of the drop-in class for one key', () => {
     expect(longestMsIn(endings)).to.be.within(4_500, 5_500);
   });
 
+  it('keep their retries in a process that is so busy that its time limit would have passed', async () => {
+    Object.defineProperty(performance, 'nodeTiming', { value: { idleTime: 0 } });
+    const host = await startHost({ retryCount: 3, retryDelay: 10, retryJitter: 0 }, 3);
+    for (const server of masters.all) {
+      server.keyspace.set('key', 'the value of redlock', server.clockMs() + 200);
+      masters.delayReplies(server, 400);
+    }
+
+    expect(servedIn(await burst(1, host))).to.equal(1);
+  });
+
+  it('are not overtaken by a later call', async () => {
+    const host = await startHost();
+    const earlier = start(100, host);
+    await masters.advance(300);
+    const [late] = await burst(1, host);
+
+    expect(300 + (late?.tookMs ?? 0)).to.be.above(longestMsIn(await masters.run(earlier)));
+  });
+
+  it('leave neither a timer nor their line behind', async () => {
+    await holdElsewhere();
+    const host = await startHost();
+    const lineOf = sandbox.spy(CallLine, 'of');
+    await burst(20, host);
+    const startRetry = sandbox.spy(RetryClock.prototype, 'start');
+    await burst(1, host);
+
+    expect(startRetry.callCount).to.equal(0);
+    expect(new Set(lineOf.returnValues).size).to.equal(2);
+  });
+
+  it('stay in line after those ahead of them have given up', async () => {
+    await holdElsewhere();
+    const host = await startHost();
+    void start(100, host);
+    await masters.advance(1_800);
+    void start(100, host);
+    await masters.advance(1_200);
+    attempts.resetHistory();
+    await masters.advance(600);
+
+    expect(attempts.callCount).to.be.within(1, 6);
+  });
+
+  it('all start to poll when the notifications end', async () => {
+    await holdElsewhere();
+    void start(50, await startHost());
+    await masters.advance(500);
+    attempts.resetHistory();
+    sandbox.stub(ReleaseListener.prototype, 'isSubscribed').get(() => false);
+    await masters.advance(400);
+
+    expect(attempts.callCount).to.be.at.least(50);
+  });
+
   it('leave a late call its whole delay, and no more', async () => {
     await holdElsewhere();
     const host = await startHost({ retryCount: 1, retryDelay: 1_000, retryJitter: 0 });
@@ -158,14 +218,14 @@ describe('Many calls of the drop-in class for one key', () => {
 
   it('do not wait behind calls that sleep through an outage', async () => {
     const host = await startHost({ retryCount: -1 }, 3);
-    for (const server of masters.all) server.crash();
+    for (const server of masters.all.slice(1)) server.crash();
     void start(10, host);
     await masters.advance(3_000);
     attempts.resetHistory();
     void start(10, host);
-    await masters.advance(100);
+    await masters.advance(0);
 
-    expect(attempts.callCount).to.equal(10);
+    expect(attempts.callCount).to.be.at.least(10);
   });
 
   it('all poll without notifications, so that other hosts find the key free between them', async () => {

@@ -72,6 +72,17 @@ describe('The lock of a lease on the masters', () => {
     expect(holders()).to.eql([false, false, false]);
   });
 
+  it('is shortened to the same end if the other masters confirm the keepFor late', async () => {
+    const lease = await hold();
+    c.crash();
+    masters.delayReplies(masters.at(0), 0.04 * GUARD_MS);
+    await masters.run(lease.release({ keepFor: GUARD_MS / 2 }));
+    c.start('kept');
+    await masters.advance(0.48 * GUARD_MS);
+
+    expect(holders()).to.eql([false, false, false]);
+  });
+
   it('ends with its keepFor on a hung master that runs the acquire late', async () => {
     c.hang(GUARD_MS / 2);
     const lease = await masters.run(lock.acquireLease(null, 'key', GUARD_MS, { autoRenew: false }));
