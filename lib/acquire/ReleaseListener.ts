@@ -91,8 +91,8 @@ export class ReleaseListener {
     const { reserveMs, slowHolderId, hasYielded = false } = reservations.nextRequest(budget.startedMs);
     return {
       waiterId: this.#waiterIdOf(queue),
-      startedMs: budget.startedMs,
-      ticketMs: this.masterSet.toMastersTime(budget.startedMs),
+      startedMs: budget.queuedSinceMs,
+      ticketMs: this.masterSet.toMastersTime(budget.queuedSinceMs),
       sharesClock: this.masterSet.masters[0]?.endpoint.target.kind === 'memory',
       queueTtlMs: Math.ceil(maxDelayMs) + QUEUE_ENTRY_GRACE_MS,
       reserveMs,

@@ -72,18 +72,9 @@ export function patient<Held extends Lease>(locker: Locker<Held>, hooks: Patient
   return locker.withoutRetryLimit(hooks);
 }
 
-/**
- * Acquires a lock with another retry policy than the configured one. Resolves to null if the lock stays busy.
- *
- * @param startedMs when the call began, which decides its timeout and its position in the masters' wait queues
- */
-export function acquireWith(
-  open: OpenLock,
-  request: AcquireRequest,
-  startedMs: number,
-  waitPolicy: WaitPolicy,
-): Promise<Lease | null> {
-  return new AcquireLoop(open, overrideOptions(request, { startedMs, waitPolicy })).tryAcquire();
+/** Acquires a lock with another retry policy than the configured one. Resolves to null if the lock stays busy. */
+export function acquireWith(open: OpenLock, request: AcquireRequest, waitPolicy: WaitPolicy): Promise<Lease | null> {
+  return new AcquireLoop(open, overrideOptions(request, { waitPolicy })).tryAcquire();
 }
 
 /** Counts a call that waits within an add-on in the gauge of waiters, until the returned function is called. */

@@ -13,7 +13,7 @@ import type { Lease } from '../lease/Lease';
 import { onLeaseEnd } from '../lease/leaseSignal';
 import { TimerOrigin } from '../runtime/lostTimers';
 import { ShortLivedMap } from '../runtime/ShortLivedMap';
-import { WakeableTimer } from '../runtime/WakeableTimer';
+import { WakeableTimer, type WakeReason } from '../runtime/WakeableTimer';
 import { RetryClock } from './RetryClock';
 
 /** Up to this many calls contend without waiting. Beyond that a line forms, and its calls contend one at a time. */
@@ -31,10 +31,21 @@ const MAX_POLLING_CONTENDERS = 32;
  */
 const HOLDER_WAIT_MS = 10;
 
+interface Call {
+  readonly keys: readonly string[];
+  readonly startedMs: number;
+  /** Null if the retries have no limit. */
+  readonly timeoutMs: number | null;
+}
+
 /** How a call goes on when it leaves the line. */
 export interface Turn {
   /** The retries that the call has left. */
   readonly retryOptions: RetryOptions;
+  /** The time limit, counted from the start of the call. */
+  readonly timeoutMs: number | null;
+  /** See `WaitPolicy`. */
+  readonly queuedSinceMs: number;
   /** Whether the call has waited here because the lock was busy. */
   readonly wasBusy: boolean;
   /** The line to which a contender reports its attempts. Null for a call that only makes its last attempt. */
@@ -42,6 +53,7 @@ export interface Turn {
 }
 
 interface Waiter {
+  readonly call: Call;
   /** The reading of the `RetryClock` at which the call has no retry left. */
   readonly endsAt: number;
   readonly start: (turn: Turn) => void;
@@ -53,6 +65,13 @@ export class CallLine extends TimerOrigin {
   #contenderCount = 0;
   /** Whether the latest attempt has got the lock or found it taken. */
   #isBusy = false;
+  /** Whether the next attempt follows the release of the line's only holder. */
+  #followsRelease = false;
+  /**
+   * Whether such an attempt was refused, because somebody else was waiting on the masters. The next call must then join
+   * their wait queue before each release, or the key would go to that later waiter every time.
+   */
+  #hasRival = false;
   readonly #waiters = new Set<Waiter>();
   readonly #clock: RetryClock;
 
@@ -62,7 +81,7 @@ export class CallLine extends TimerOrigin {
     private readonly onEmpty: () => void,
   ) {
     super();
-    this.#clock = new RetryClock(schedule, () => this.#startWaiters(1));
+    this.#clock = new RetryClock(schedule, healthOf(session), () => this.#startWaiters(1));
   }
 
   /** Only calls with the same settings share a line, so that none waits behind a call that polls more slowly. */
@@ -79,14 +98,10 @@ export class CallLine extends TimerOrigin {
   }
 
   /** Calls `acquire` when it is the call's turn, or when only its last attempt is left. */
-  async run(
-    keys: readonly string[],
-    closing: AbortSignal,
-    acquire: (turn: Turn) => Promise<Lease | null>,
-  ): Promise<Lease | null> {
+  async run(call: Call, closing: AbortSignal, acquire: (turn: Turn) => Promise<Lease | null>): Promise<Lease | null> {
     const isCrowded = this.#waiters.size > 0 || this.#contenderCount >= MAX_CONTENDERS;
     const mustWait = isCrowded && this.schedule.retries !== 0 && this.#mayHoldBack();
-    const turn = mustWait ? await this.#wait(keys) : this.#contend(this.schedule, false);
+    const turn = mustWait ? await this.#wait(call) : this.#contend(call);
     let lease: Lease | null = null;
     try {
       lease = await acquire(turn);
@@ -101,7 +116,9 @@ export class CallLine extends TimerOrigin {
   }
 
   onAttempt(attempt: AttemptResult): void {
-    this.#clock.afterAttempt();
+    this.#clock.afterAttempt(attempt.kind === 'granted');
+    this.#hasRival ||= this.#followsRelease && attempt.kind === 'taken';
+    this.#followsRelease = false;
     this.#isBusy = attempt.kind !== 'no-quorum';
     if (this.#waiters.size === 0) return;
     if (!this.#isBusy || !this.#mayHoldBack()) this.#startWaiters(Infinity);
@@ -116,28 +133,28 @@ export class CallLine extends TimerOrigin {
     return !healthOf(this.session).outage.isActive && subscribeToReleases(this.session);
   }
 
-  async #wait(keys: readonly string[]): Promise<Turn> {
+  async #wait(call: Call): Promise<Turn> {
     if (this.#waiters.size === 0) this.#clock.start();
-    const { retries } = this.schedule;
-    const endsAt = retries === -1 ? Infinity : this.#clock.retries + retries;
-    const stopCounting = countAsWaiter(this.session, keys);
-    const turn = await new Promise<Turn>((start) => this.#waiters.add({ endsAt, start }));
+    const endsAt = this.#clock.retries + this.schedule.retries;
+    const stopCounting = countAsWaiter(this.session, call.keys);
+    const turn = await new Promise<Turn>((start) => this.#waiters.add({ call, endsAt, start }));
     stopCounting();
     return turn;
   }
 
-  #contend(retryOptions: RetryOptions, wasBusy: boolean): Turn {
+  #contend({ timeoutMs, startedMs }: Call): Turn {
     this.#contenderCount += 1;
-    return { retryOptions, wasBusy, line: this };
+    return { retryOptions: this.schedule, timeoutMs, queuedSinceMs: startedMs, wasBusy: false, line: this };
   }
 
   #endTurn(lease: Lease | null, closing: AbortSignal): void {
-    const startNext = (): void => {
+    const startNext = (reason?: WakeReason): void => {
       this.#contenderCount -= 1;
+      this.#followsRelease = reason === 'ready' && this.#contenderCount === 0;
       this.#startWaiters(1);
       if (this.#contenderCount === 0) this.onEmpty();
     };
-    if (lease === null || this.#waiters.size === 0) return startNext();
+    if (lease === null || this.#waiters.size === 0 || this.#hasRival) return startNext();
     const timer = new WakeableTimer();
     onLeaseEnd(lease, () => void timer.wake('ready'));
     timer.start(HOLDER_WAIT_MS, closing, startNext);
@@ -146,19 +163,40 @@ export class CallLine extends TimerOrigin {
   /** Starts the calls that have no retry left, and further calls until `contenderCount` of them are contending. */
   #startWaiters(contenderCount: number): void {
     for (const waiter of this.#waiters) {
-      const retriesLeft = waiter.endsAt - this.#clock.retries;
-      if (retriesLeft > 0 && this.#contenderCount >= contenderCount) return;
+      const turn = this.#turnOf(waiter);
+      if (turn.line !== null && this.#contenderCount >= contenderCount) return;
+      if (turn.line !== null) this.#contenderCount += 1;
       this.#waiters.delete(waiter);
-      if (retriesLeft > 0) waiter.start(this.#contend(withRetriesLeft(this.schedule, retriesLeft), this.#isBusy));
-      else waiter.start({ retryOptions: { ...this.schedule, retries: 0 }, wasBusy: this.#isBusy, line: null });
+      waiter.start(turn);
     }
     this.#clock.stop();
+  }
+
+  /** What a waiter has left if it starts now. */
+  #turnOf({ call, endsAt }: Waiter): Turn {
+    const { schedule } = this;
+    const wasBusy = this.#isBusy;
+    if (call.timeoutMs === null)
+      return { retryOptions: schedule, timeoutMs: null, queuedSinceMs: call.startedMs, wasBusy, line: this };
+    const waitedMs = performance.now() - call.startedMs;
+    const retriesLeft = endsAt - this.#clock.retries;
+    // The time limit is meant for hung masters, so only the retries limit a line that is moving.
+    const timeoutMs = Math.max(
+      call.timeoutMs,
+      this.#clock.isMoving ? waitedMs + retriesLeft * schedule.retryTimeoutMs : 0,
+    );
+    // A call can last longer here than one that sends its retries. If the masters counted all of that time, the calls
+    // of other hosts would give up before they were first in the wait queue, for as long as this line was full.
+    const maxAgeMs = Math.max(schedule.retries * schedule.retryTimeoutMs, schedule.retryJitterMs);
+    const queuedSinceMs = call.startedMs + Math.max(0, waitedMs - maxAgeMs);
+    if (retriesLeft <= 0 || waitedMs >= timeoutMs)
+      return { retryOptions: { ...schedule, retries: 0 }, timeoutMs, queuedSinceMs, wasBusy, line: null };
+    return { retryOptions: withRetriesLeft(schedule, retriesLeft), timeoutMs, queuedSinceMs, wasBusy, line: this };
   }
 }
 
 /** A call that leaves the line in the middle of a delay gets shorter delays, so that it gives up at the same time. */
 function withRetriesLeft(schedule: RetryOptions, retriesLeft: number): RetryOptions {
-  if (retriesLeft === Infinity) return schedule;
   const retries = Math.ceil(retriesLeft);
   return { ...schedule, retries, retryTimeoutMs: (schedule.retryTimeoutMs * retriesLeft) / retries };
 }

@@ -3,7 +3,7 @@
  * an attempt, so a stall of the server or of this process does not use them up. One timer serves all of the calls,
  * because a timer for each would again make the work grow with their number.
  */
-import type { RetryOptions } from '../api/addOns';
+import type { Health, RetryOptions } from '../api/addOns';
 import { busyClockMs } from '../runtime/SlowStart';
 import { WakeableTimer } from '../runtime/WakeableTimer';
 
@@ -28,6 +28,8 @@ const JITTER_FRACTION = 0.25;
 export class RetryClock {
   readonly #timer = new WakeableTimer();
   #wholeRetries = 0;
+  /** The number of whole retries at the line's latest grant. */
+  #grantedAt = -Infinity;
   /** When the current retry began, on the monotonic clock, and how long it lasts. */
   #startedMs = 0;
   #lengthMs = 0;
@@ -40,6 +42,7 @@ export class RetryClock {
   /** @param onRetry called at the end of each retry */
   constructor(
     private readonly schedule: RetryOptions,
+    private readonly health: Health,
     private readonly onRetry: () => void,
   ) {}
 
@@ -48,13 +51,20 @@ export class RetryClock {
     return this.#wholeRetries + Math.min(1, (performance.now() - this.#startedMs) / this.#lengthMs);
   }
 
+  /** Whether a call of the line has got the lock during this retry or the previous one. */
+  get isMoving(): boolean {
+    return this.#wholeRetries - this.#grantedAt <= 1;
+  }
+
   start(): void {
     const { retryTimeoutMs, retryJitterMs } = this.schedule;
     const delayMs = Math.max(1, retryTimeoutMs + JITTER_FRACTION * retryJitterMs);
     const busyMs = Math.min(busyClockMs() - this.#startedBusyMs, MAX_BUSY_ALLOWANCE_MS);
+    // An attempt on distant masters takes longer than the allowance, and would not cost a call a retry either.
+    const roundTripMs = Math.min(...this.health.masters.map(({ connection }) => connection.roundTrips.minMs));
     this.#startedBusyMs = busyClockMs();
     this.#startedMs = performance.now();
-    this.#lengthMs = delayMs + Math.min(this.#attemptsMs, Math.max(ATTEMPT_ALLOWANCE_MS, busyMs));
+    this.#lengthMs = delayMs + Math.min(this.#attemptsMs, Math.max(ATTEMPT_ALLOWANCE_MS, busyMs, roundTripMs));
     this.#attemptsMs = 0;
     this.#timer.start(this.#lengthMs, null, (reason) => {
       if (reason !== 'timeout') return;
@@ -73,7 +83,8 @@ export class RetryClock {
     this.#unansweredSinceMs = Math.min(this.#unansweredSinceMs, performance.now());
   }
 
-  afterAttempt(): void {
+  afterAttempt(isGranted: boolean): void {
+    if (isGranted) this.#grantedAt = this.#wholeRetries;
     this.#attemptsMs += Math.max(0, performance.now() - this.#unansweredSinceMs);
     this.#unansweredSinceMs = Infinity;
   }

@@ -6,6 +6,8 @@ import { CallLine } from '../../../lib/compat/CallLine';
 import { DropInOptions } from '../../../lib/compat/dropInOptions';
 import { RetryClock } from '../../../lib/compat/RetryClock';
 import { closeSharedLocks, sharedLockFor } from '../../../lib/compat/sharedLocks';
+import { RoundTrips } from '../../../lib/master/connection/RoundTrips';
+import { MAX_CONCURRENT_ROUNDS } from '../../../lib/quorum/limits/RoundLimiter';
 import { Rounds } from '../../../lib/quorum/Rounds';
 import Redlock, { type ExecutionError, Lock } from '../../../lib/redlock';
 import { GUARD_MS, useVirtualMasters } from '../../support/virtualMasters';
@@ -94,21 +96,90 @@ describe('Many calls of the drop-in class for one key', () => {
 
   it('get longer, but not without limit, in a process that is never idle', async () => {
     Object.defineProperty(performance, 'nodeTiming', { value: { idleTime: 0 } });
-    const endings = await burst(800, await startHost());
+    const endings = await burst(800, await startHost({}, 3));
 
     expect(servedIn(endings)).to.be.below(800);
     expect(longestMsIn(endings)).to.be.within(4_500, 5_500);
   });
 
-  it('keep their retries in a process that is so busy that its time limit would have passed', async () => {
-    Object.defineProperty(performance, 'nodeTiming', { value: { idleTime: 0 } });
-    const host = await startHost({ retryCount: 3, retryDelay: 10, retryJitter: 0 }, 3);
-    for (const server of masters.all) {
-      server.keyspace.set('key', 'the value of redlock', server.clockMs() + 200);
-      masters.delayReplies(server, 400);
-    }
+  for (const hasBacklog of [false, true]) {
+    it(`${hasBacklog ? 'outlast' : 'keep'} their time limit in a busy process ${hasBacklog ? 'with' : 'without'} a backlog of rounds`, async () => {
+      Object.defineProperty(performance, 'nodeTiming', { value: { idleTime: 0 } });
+      const host = await startHost({ retryCount: 3, retryDelay: 10, retryJitter: 0, options: { notify: false } }, 3);
+      for (const server of masters.all) {
+        server.keyspace.set('key', 'the value of redlock', server.clockMs() + 200);
+        masters.delayReplies(server, 400);
+      }
+      const endings = start(1, host);
+      const others = Array.from({ length: hasBacklog ? 3 * MAX_CONCURRENT_ROUNDS : 0 }, (_, id) =>
+        host.acquire([`other ${id}`], GUARD_MS),
+      );
+      await masters.run(Promise.all(others));
 
-    expect(servedIn(await burst(1, host))).to.equal(1);
+      expect(servedIn(await masters.run(endings))).to.equal(Number(hasBacklog));
+    });
+  }
+
+  /** Lets each attempt take this much longer. */
+  function slowDownAttempts(byMs: number): void {
+    attempts.restore();
+    const stub = sandbox.stub(Rounds.prototype, 'acquire').callsFake(async function (this: Rounds, ...args) {
+      await sleep(byMs);
+      return stub.wrappedMethod.apply(this, args);
+    });
+  }
+
+  it('keep their time limit in a busy process while the key stays held', async () => {
+    Object.defineProperty(performance, 'nodeTiming', { value: { idleTime: 0 } });
+    const host = await startHost({}, 3);
+    await masters.run(host.acquire(['key'], GUARD_MS));
+    slowDownAttempts(300);
+
+    expect(longestMsIn(await burst(20, host))).to.be.below(4_000);
+  });
+
+  it('count a round trip to a distant server as a part of each retry', async () => {
+    sandbox.stub(RoundTrips.prototype, 'record').callsFake(function (this: RoundTrips) {
+      this.minMs = 300;
+    });
+    await holdElsewhere();
+    const host = await startHost();
+    slowDownAttempts(300);
+
+    expect(shortestMsIn(await burst(20, host))).to.be.above(4_500);
+  });
+
+  it('use their whole retry window if an outage ends the line', async () => {
+    const host = await startHost({}, 3);
+    await masters.run(host.acquire(['key'], GUARD_MS));
+    const endings = start(100, host);
+    await masters.advance(300);
+    for (const { keyspace } of masters.all) keyspace.set('key', new Map([['field', 'value']]));
+
+    expect(shortestMsIn(await masters.run(endings, GUARD_MS))).to.be.at.least(2_000);
+  });
+
+  it('keep their place ahead of the later calls of another host', async () => {
+    const [host, other] = [await startHost(), await startHost({ retryCount: -1 })];
+    const endings = start(50, host);
+    await masters.advance(50);
+    void start(50, other, (lock) => sleep(100).then(() => lock.release().catch(() => {})));
+
+    expect(servedIn(await masters.run(endings, GUARD_MS))).to.equal(50);
+  });
+
+  it('leave turns to a quiet host while they overload the key', async () => {
+    const [host, quiet] = [await startHost(), await startHost()];
+    const work = (lock: Lock): Promise<unknown> => sleep(100).then(() => lock.release());
+    const [ownCalls, quietCalls]: [Promise<Ending>[], Promise<Ending>[]] = [[], []];
+    for (let step = 0; step < 400; step += 1) {
+      ownCalls.push(call(host, work));
+      if (step >= 120 && step < 340 && step % 11 === 0) quietCalls.push(call(quiet, work));
+      await masters.advance(50);
+    }
+    await masters.run(Promise.all(ownCalls), GUARD_MS);
+
+    expect(servedIn(await Promise.all(quietCalls))).to.be.at.least(quietCalls.length / 4);
   });
 
   it('are not overtaken by a later call', async () => {

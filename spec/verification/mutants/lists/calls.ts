@@ -45,7 +45,7 @@ export const CALL_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a waiter sends no ticket',
     file: 'lib/acquire/ReleaseListener.ts',
-    text: 'this.masterSet.toMastersTime(budget.startedMs)',
+    text: 'this.masterSet.toMastersTime(budget.queuedSinceMs)',
     replacement: 'undefined',
     spec: 'spec/features/waiting/tickets.spec.ts',
     title: 'gives a wait the same score in every Sentinel group',
