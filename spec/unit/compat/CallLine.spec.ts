@@ -106,10 +106,8 @@ describe('Many calls of the drop-in class for one key', () => {
     it(`${hasBacklog ? 'outlast' : 'keep'} their time limit in a busy process ${hasBacklog ? 'with' : 'without'} a backlog of rounds`, async () => {
       Object.defineProperty(performance, 'nodeTiming', { value: { idleTime: 0 } });
       const host = await startHost({ retryCount: 3, retryDelay: 10, retryJitter: 0, options: { notify: false } }, 3);
-      for (const server of masters.all) {
-        server.keyspace.set('key', 'the value of redlock', server.clockMs() + 200);
-        masters.delayReplies(server, 400);
-      }
+      for (const server of masters.all) server.keyspace.set('key', 'the value of redlock', server.clockMs() + 600);
+      slowDownAttempts(400);
       const endings = start(1, host);
       const others = Array.from({ length: hasBacklog ? 3 * MAX_CONCURRENT_ROUNDS : 0 }, (_, id) =>
         host.acquire([`other ${id}`], GUARD_MS),
