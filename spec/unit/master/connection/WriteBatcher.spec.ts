@@ -9,14 +9,12 @@ describe('WriteBatcher', () => {
   let socket: { destroyed: boolean; write(text: string): unknown };
   let sharedBatch: SharedBatch;
   let batcher: WriteBatcher;
-  let hasSingleMaster: boolean;
   let nowMs = 0;
 
   afterEach(() => restore());
   beforeEach(async () => {
     stub(performance, 'now').callsFake(() => nowMs);
     written = [];
-    hasSingleMaster = true;
     socket = { destroyed: false, write: (text) => written.push(text) };
     sharedBatch = new SharedBatch();
     batcher = new WriteBatcher(sharedBatch, () => {});
@@ -31,7 +29,7 @@ describe('WriteBatcher', () => {
     batcher.start(socket);
     for (const command of commands) {
       batcher.write(command);
-      batcher.writePartIfFull(hasSingleMaster);
+      batcher.writePartIfFull();
     }
   }
 
@@ -62,8 +60,7 @@ describe('WriteBatcher', () => {
     expect(counts).to.eql(written.map((part) => part.trim().split(' ').length));
   });
 
-  it('uses larger parts if the lock has several masters', async () => {
-    hasSingleMaster = false;
+  it('holds a part back until it is full', async () => {
     send(...'a'.repeat(14));
     expect(written).to.eql([]);
 
@@ -87,7 +84,6 @@ describe('WriteBatcher', () => {
     let other: WriteBatcher;
     const otherSocket = { destroyed: false, write: () => {} };
     beforeEach(() => {
-      hasSingleMaster = false;
       other = new WriteBatcher(sharedBatch, () => {});
     });
 
@@ -102,12 +98,12 @@ describe('WriteBatcher', () => {
       other.start(otherSocket);
       for (let sent = 0; sent < count; sent += 1) {
         other.write('x');
-        other.writePartIfFull(false);
+        other.writePartIfFull();
       }
     }
 
     const earlyWrites = {
-      'a script without a batch': () => other.writePartIfFull(false),
+      'a script without a batch': () => other.writePartIfFull(),
       'a full part': () => holdInOther(16),
       'its batch ahead of another command': () => {
         holdInOther(1);
