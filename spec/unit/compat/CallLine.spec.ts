@@ -166,18 +166,13 @@ describe('Many calls of the drop-in class for one key', () => {
     expect(servedIn(await masters.run(endings, GUARD_MS))).to.equal(50);
   });
 
-  it('leave turns to a quiet host while they overload the key', async () => {
-    const [host, quiet] = [await startHost(), await startHost()];
-    const work = (lock: Lock): Promise<unknown> => sleep(100).then(() => lock.release());
-    const [ownCalls, quietCalls]: [Promise<Ending>[], Promise<Ending>[]] = [[], []];
-    for (let step = 0; step < 400; step += 1) {
-      ownCalls.push(call(host, work));
-      if (step >= 120 && step < 340 && step % 11 === 0) quietCalls.push(call(quiet, work));
-      await masters.advance(50);
-    }
-    await masters.run(Promise.all(ownCalls), GUARD_MS);
+  it('go ahead of a call of another host for no longer than their delays add up to', async () => {
+    const [host, other] = [await startHost(), await startHost({ retryCount: -1 })];
+    const endings = start(200, host, (lock) => sleep(20).then(() => lock.release()));
+    await masters.advance(100);
 
-    expect(servedIn(await Promise.all(quietCalls))).to.be.at.least(quietCalls.length / 4);
+    expect(longestMsIn(await burst(1, other))).to.be.within(1_900, 2_200);
+    expect(longestMsIn(await masters.run(endings))).to.be.above(2_800);
   });
 
   it('are not overtaken by a later call', async () => {
