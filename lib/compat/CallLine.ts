@@ -20,8 +20,8 @@ import { RetryClock } from './RetryClock';
 const MAX_CONTENDERS = 4;
 
 /**
- * A holder that runs `redlock` announces no release, so its key goes to whoever polls next. A single contender would
- * rarely win against all the calls of that host, so up to this many contend then.
+ * A holder that runs `redlock` or deletes its key announces no release, so the key goes to whoever polls next. A single
+ * contender would leave it unused, or rarely win against the calls of that host, so up to this many contend then.
  */
 const MAX_POLLING_CONTENDERS = 32;
 
@@ -72,6 +72,9 @@ export class CallLine extends TimerOrigin {
    * their wait queue before each release, or the key would go to that later waiter every time.
    */
   #hasRival = false;
+  #latestLease: Lease | null = null;
+  /** Whether that lease was granted while the one before it was valid, as it is in a program that unlocks with DEL. */
+  #wasFreedUnnoticed = false;
   readonly #waiters = new Set<Waiter>();
   readonly #clock: RetryClock;
 
@@ -122,7 +125,8 @@ export class CallLine extends TimerOrigin {
     this.#isBusy = attempt.kind !== 'no-quorum';
     if (this.#waiters.size === 0) return;
     if (!this.#isBusy || !this.#mayHoldBack()) this.#startWaiters(Infinity);
-    else if (mustPoll(attempt)) this.#startWaiters(Math.min(this.#contenderCount + 1, MAX_POLLING_CONTENDERS));
+    else if (this.#wasFreedUnnoticed || mustPoll(attempt))
+      this.#startWaiters(Math.min(this.#contenderCount + 1, MAX_POLLING_CONTENDERS));
   }
 
   /**
@@ -148,6 +152,10 @@ export class CallLine extends TimerOrigin {
   }
 
   #endTurn(lease: Lease | null, closing: AbortSignal): void {
+    if (lease !== null) {
+      this.#wasFreedUnnoticed = this.#latestLease?.isValid() === true;
+      this.#latestLease = lease;
+    }
     const startNext = (reason?: WakeReason): void => {
       this.#contenderCount -= 1;
       this.#followsRelease = reason === 'ready' && this.#contenderCount === 0;
@@ -187,7 +195,8 @@ export class CallLine extends TimerOrigin {
     );
     // A call can last longer here than one that sends its retries. If the masters counted all of that time, the calls
     // of other hosts would give up before they were first in the wait queue, for as long as this line was full.
-    const maxAgeMs = Math.max(schedule.retries * schedule.retryTimeoutMs, schedule.retryJitterMs);
+    const retryMs = schedule.retryTimeoutMs + this.#clock.roundTripMs;
+    const maxAgeMs = Math.max(schedule.retries * retryMs, schedule.retryJitterMs);
     const queuedSinceMs = call.startedMs + Math.max(0, waitedMs - maxAgeMs);
     if (retriesLeft <= 0 || waitedMs >= timeoutMs)
       return { retryOptions: { ...schedule, retries: 0 }, timeoutMs, queuedSinceMs, wasBusy, line: null };

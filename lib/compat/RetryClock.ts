@@ -56,15 +56,20 @@ export class RetryClock {
     return this.#wholeRetries - this.#grantedAt <= 1;
   }
 
+  /** The least time that an attempt takes, which is a part of every retry. It is 0 before the first reply. */
+  get roundTripMs(): number {
+    const shortestMs = Math.min(...this.health.masters.map(({ connection }) => connection.roundTrips.minMs));
+    return shortestMs === Infinity ? 0 : shortestMs;
+  }
+
   start(): void {
     const { retryTimeoutMs, retryJitterMs } = this.schedule;
     const delayMs = Math.max(1, retryTimeoutMs + JITTER_FRACTION * retryJitterMs);
     const busyMs = Math.min(busyClockMs() - this.#startedBusyMs, MAX_BUSY_ALLOWANCE_MS);
-    // An attempt on distant masters takes longer than the allowance, and would not cost a call a retry either.
-    const roundTripMs = Math.min(...this.health.masters.map(({ connection }) => connection.roundTrips.minMs));
+    const attemptsMs = Math.min(this.#attemptsMs, Math.max(ATTEMPT_ALLOWANCE_MS, busyMs));
     this.#startedBusyMs = busyClockMs();
     this.#startedMs = performance.now();
-    this.#lengthMs = delayMs + Math.min(this.#attemptsMs, Math.max(ATTEMPT_ALLOWANCE_MS, busyMs, roundTripMs));
+    this.#lengthMs = delayMs + Math.max(attemptsMs, this.roundTripMs);
     this.#attemptsMs = 0;
     this.#timer.start(this.#lengthMs, null, (reason) => {
       if (reason !== 'timeout') return;

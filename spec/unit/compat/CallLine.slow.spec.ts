@@ -252,6 +252,29 @@ describe('Many calls of the drop-in class for one key', () => {
     expect(servedIn(await burst(40, host, releaseByValue))).to.equal(40);
   });
 
+  it('poll in greater numbers if their holders free the key with DEL', async () => {
+    const deleteKey = (): Promise<boolean> => sleep(20).then(() => masters.at(0).keyspace.delete('key'));
+
+    expect(servedIn(await burst(25, await startHost(), deleteKey))).to.equal(25);
+  });
+
+  it('are served in turn with other hosts if a round trip takes longer than their delay', async () => {
+    sandbox.stub(RoundTrips.prototype, 'record').callsFake(function (this: RoundTrips) {
+      this.minMs = 8;
+    });
+    const settings = { retryCount: 100, retryDelay: 1, retryJitter: 0 };
+    const [host, ...others] = [await startHost(settings), await startHost(settings), await startHost(settings)];
+    const work = async (worker: Redlock): Promise<Ending[]> => {
+      const endings: Ending[] = [];
+      while (endings.length < 6) endings.push(await call(worker, (lock) => sleep(20).then(() => lock.release())));
+      return endings;
+    };
+    const workers = [host, host, ...others].flatMap((each) => [each, each, each, each]);
+    const endings = (await masters.run(Promise.all(workers.map(work)), GUARD_MS)).flat();
+
+    expect(servedIn(endings)).to.equal(endings.length);
+  });
+
   it('lose no retries to a stalled server', async () => {
     const host = await startHost();
     masters.at(0).hang(4_000);
