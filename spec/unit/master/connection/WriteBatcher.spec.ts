@@ -129,7 +129,7 @@ describe('WriteBatcher', () => {
   });
 
   it('writes the rest of a tick after a full part, whose replies may make the process exit', async () => {
-    setImmediate(() => send(...'a'.repeat(13)));
+    setImmediate(() => send(...'a'.repeat(17)));
     setImmediate(() => send('b'));
     await nextTick();
     await nextTick();
