@@ -88,7 +88,8 @@ export class ReleaseListener {
   ): QueueEntry {
     const takesAnyReservation = wantsPermit && queue.releaseMessages.reservedKey !== null;
     queue.releaseMessages.clear();
-    const { reserveMs, slowHolderId, hasYielded = false } = reservations.nextRequest(budget.startedMs);
+    const isHeldLocally = queue.first?.place?.lines.some((line) => line.isHeldLocally);
+    const { reserveMs, slowHolderId, hasYielded = false } = reservations.nextRequest(budget.startedMs, isHeldLocally);
     return {
       waiterId: this.#waiterIdOf(queue),
       startedMs: budget.queuedSinceMs,

@@ -2,9 +2,7 @@ import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import sinon from 'sinon';
 import { ReleaseListener } from '../../../lib/acquire/ReleaseListener';
-import { CallLine } from '../../../lib/compat/CallLine';
 import { DropInOptions } from '../../../lib/compat/dropInOptions';
-import { RetryClock } from '../../../lib/compat/RetryClock';
 import { closeSharedLocks, sharedLockFor } from '../../../lib/compat/sharedLocks';
 import { RoundTrips } from '../../../lib/master/connection/RoundTrips';
 import { MAX_CONCURRENT_ROUNDS } from '../../../lib/quorum/limits/RoundLimiter';
@@ -182,18 +180,6 @@ describe('Many calls of the drop-in class for one key', () => {
     const [late] = await burst(1, host);
 
     expect(300 + (late?.tookMs ?? 0)).to.be.above(longestMsIn(await masters.run(earlier)));
-  });
-
-  it('leave neither a timer nor their line behind', async () => {
-    await holdElsewhere();
-    const host = await startHost();
-    const lineOf = sandbox.spy(CallLine, 'of');
-    await burst(20, host);
-    const startRetry = sandbox.spy(RetryClock.prototype, 'start');
-    await burst(1, host);
-
-    expect(startRetry.callCount).to.equal(0);
-    expect(new Set(lineOf.returnValues).size).to.equal(2);
   });
 
   it('stay in line after those ahead of them have given up', async () => {

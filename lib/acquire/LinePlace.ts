@@ -1,0 +1,146 @@
+/**
+ * One call's place in the `KeyLine` of each of its keys. The call claims all of them during its first attempt, and for
+ * a short time while it holds them. After a refusal, it claims only those that it is queued for or has reserved.
+ */
+import type { FailedAttempt } from '../quorum/QuorumLock';
+import type { ShortLivedMap } from '../runtime/ShortLivedMap';
+import { WakeableTimer } from '../runtime/WakeableTimer';
+import { KeyLine, MAX_POLLING_CALLS } from './KeyLine';
+import type { LocalWaiter } from './LocalQueue';
+import { awaitedKeyIndex, isKeyHeld, queuePosition } from './retryHints';
+
+/**
+ * A holder's claim saves the next call a refusal. It is short, because a lock can end without this process noticing,
+ * and shorter for the drop-in class, whose users may always unlock with DEL or by value.
+ */
+const HOLDER_CLAIM_MS = 100;
+const DROP_IN_HOLDER_CLAIM_MS = 10;
+
+export class LinePlace {
+  readonly arrival: number;
+  isWaiting = false;
+  /** In the order in which the masters get the keys. Empty once the call has left. */
+  lines: readonly KeyLine[];
+  /** The keys that a local call had released when this one started, and for which no other local call was asking. */
+  #handedOver: KeyLine[] = [];
+  readonly #holderTimer = new WakeableTimer();
+
+  constructor(
+    private readonly linesByName: ShortLivedMap<string, KeyLine>,
+    names: readonly string[],
+    private readonly waiter: LocalWaiter,
+    private readonly isDropIn: boolean,
+  ) {
+    this.arrival = waiter.arrival;
+    this.lines = names.map((name) => {
+      const line = linesByName.get(name);
+      // The calls that a test has abandoned under fake timers never end, and must not hold up those of the next test.
+      return line?.isLost === false ? line : new KeyLine(name);
+    });
+    for (const line of this.lines) if (line.callCount++ === 0) linesByName.set(line.name, line);
+    if (!this.lines.some((line) => line.isCrowded || line.waiting.length > 0)) this.start();
+    else if (!this.#tryStart()) this.#wait();
+  }
+
+  get blocksOthers(): boolean {
+    return this.lines.some(({ claims, waiting }) => waiting.length > 0 && claims.has(this));
+  }
+
+  /** The latest time at which none of the keys was known to stay with its holder, on the monotonic clock. */
+  get lastProgressMs(): number {
+    return this.lines.reduce((ms, line) => Math.min(ms, line.stuckSinceMs), performance.now());
+  }
+
+  /** Whether a large crowd has just sent an attempt for one of the keys, so that a poll would only add to a backlog. */
+  get isPollRedundant(): boolean {
+    return this.lines.some(({ callCount, clock }) => callCount > MAX_POLLING_CALLS && clock.hasJustAsked);
+  }
+
+  /** Ends the wait in line, and claims all keys for the first attempt. */
+  start(): void {
+    this.#setClaims(() => true);
+    this.waiter.wake('ready');
+  }
+
+  onFailed(
+    failure: FailedAttempt,
+    attempt: { joinsWaitQueue: boolean; isReserving: boolean; isSubscribed: boolean },
+  ): void {
+    const { lines } = this;
+    // A call that has tried out of turn stays in line, unless it needs a held key that no crowd is asking for.
+    if (this.isWaiting && !lines.some((line, index) => !line.isCrowded && isKeyHeld(failure, index))) return;
+    const index = awaitedKeyIndex(failure);
+    const claimed = new Set(lines.slice(attempt.isReserving ? 0 : index, index + 1));
+    for (const line of this.#handedOver.splice(0)) line.hasRival ||= claimed.has(line);
+    for (const line of lines) {
+      // In an outage, each call has to fail within its own limits. `waitInLine` says why notifications are needed.
+      if (failure.kind !== 'taken' || (attempt.joinsWaitQueue && !attempt.isSubscribed)) line.maxClaims = Infinity;
+      else if (claimed.has(line) && attempt.joinsWaitQueue && queuePosition(failure) === null)
+        line.maxClaims = MAX_POLLING_CALLS;
+
+      if (claimed.has(line)) {
+        line.stuckSinceMs = Math.min(performance.now(), Math.max(line.stuckSinceMs, this.waiter.queue.lastProgressMs));
+      } else if (line.claims.has(this)) {
+        line.stuckSinceMs = Infinity;
+        // Many payments may each need a locked customer. If they found that out one at a time, the shop would be idle.
+        if (lines[index]?.isCrowded === false) line.maxClaims += 1;
+      }
+    }
+    this.#claimOnly((line) => claimed.has(line));
+  }
+
+  onAcquired(): void {
+    for (const line of this.lines) line.onAcquired(this.waiter);
+    this.#claimOnly(({ hasRival }) => !hasRival);
+    if (this.lines.every(({ waiting }) => waiting.length === 0)) return this.leave();
+    this.#holderTimer.start(this.isDropIn ? DROP_IN_HOLDER_CLAIM_MS : HOLDER_CLAIM_MS, null, () => this.leave());
+    this.waiter.watchExpiry();
+  }
+
+  /** Calling it again does nothing. */
+  leave(): void {
+    for (const line of this.lines) if (--line.callCount === 0) this.linesByName.delete(line.name);
+    this.#claimOnly(() => false);
+    this.lines = [];
+    this.#handedOver = [];
+    this.#holderTimer.wake('cancelled');
+  }
+
+  #wait(): void {
+    this.isWaiting = true;
+    for (const line of this.lines) {
+      // The calls ahead now ask for this one too, so they must end their backoff.
+      if (line.waiting.length === 0) for (const { waiter } of line.claims) waiter.wake('recheck');
+      line.add(this);
+    }
+  }
+
+  /** Changes the call's claims, and starts the calls that nothing blocks any longer. */
+  #claimOnly(isClaimed: (line: KeyLine) => boolean): void {
+    const mayHaveRoom = this.lines.filter((line) => line.maxClaims > 1 || (line.claims.has(this) && !isClaimed(line)));
+    this.#setClaims(isClaimed);
+    for (const line of mayHaveRoom) {
+      for (let index = 0, next = line.waiting[0]; next && !line.blocks(next); next = line.waiting[index]) {
+        if (!next.#tryStart()) index += 1;
+      }
+    }
+  }
+
+  #setClaims(isClaimed: (line: KeyLine) => boolean): void {
+    for (const line of this.lines) {
+      if (this.isWaiting) line.waiting.splice(line.waiting.indexOf(this), 1);
+      if (isClaimed(line)) line.claims.add(this);
+      else line.claims.delete(this);
+    }
+    this.isWaiting = false;
+  }
+
+  #tryStart(): boolean {
+    if (this.lines.some((line) => line.blocks(this))) return false;
+    this.start();
+    this.#handedOver = this.lines.filter(
+      ({ callCount, waiting, latestHolder }) => callCount === waiting.length + 1 && latestHolder?.hasLeft === true,
+    );
+    return true;
+  }
+}
