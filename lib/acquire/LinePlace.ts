@@ -51,9 +51,9 @@ export class LinePlace {
     return this.lines.reduce((ms, line) => Math.min(ms, line.stuckSinceMs), performance.now());
   }
 
-  /** Whether a large crowd has just sent an attempt for one of the keys, so that a poll would only add to a backlog. */
+  /** Whether a crowd has just sent an attempt for one of the keys, so that a poll would only add to a backlog. */
   get isPollRedundant(): boolean {
-    return this.lines.some(({ callCount, clock }) => callCount > MAX_POLLING_CALLS && clock.hasJustAsked);
+    return this.lines.some(({ isCrowded, clock }) => isCrowded && clock.hasJustAsked);
   }
 
   /** Ends the wait in line, and claims all keys for the first attempt. */
