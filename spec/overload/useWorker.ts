@@ -3,18 +3,21 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { forkTypescript } from '../support/typescript';
 import type { Cell } from './cells';
+import type { Burst } from './runBurst';
 import type { CellResult } from './runCell';
 
-/** Returns a function that runs a cell with each seed. Call it in the body of a suite. */
-export function useWorker(): (cell: Cell) => Promise<readonly CellResult[]> {
+/** Returns a function that runs a cell with each seed, or a burst. Call it in the body of a suite. */
+export function useWorker<Job extends Cell | Burst = Cell, Result = readonly CellResult[]>(): (
+  job: Job,
+) => Promise<Result> {
   let worker: ChildProcess;
   before(() => (worker = forkTypescript(join(__dirname, 'worker.ts'), [], { execArgv: ['--max-semi-space-size=64'] })));
   after(async () => {
     if (worker.kill()) await once(worker, 'exit');
   });
-  return async (cell) => {
-    worker.send(cell);
-    const [results] = (await once(worker, 'message')) as [readonly CellResult[]];
+  return async (job) => {
+    worker.send(job);
+    const [results] = (await once(worker, 'message')) as [Result];
     return results;
   };
 }

@@ -1,7 +1,8 @@
-/** Runs the cells that it is sent, each with several seeds. It needs a process of its own, because it replaces time and sockets. */
+/** Runs the cells and bursts that it is sent. It needs a process of its own, because it replaces time and sockets. */
 
 import { replacePlatform } from '../simulation/replacePlatform';
 import type { Cell } from './cells';
+import { type Burst, runBurst } from './runBurst';
 import { runCell } from './runCell';
 
 /** Tune the library on other seeds, with `SEEDS=1,2,3`, or the committed results would flatter it. */
@@ -12,6 +13,6 @@ replacePlatform();
 // Capturing the stack traces of thousands of failed calls would take most of the time.
 Error.stackTraceLimit = 0;
 
-process.on('message', (cell: Cell) => {
-  realSetImmediate(() => process.send?.(SEEDS.map((seed) => runCell(cell, seed))));
+process.on('message', (job: Cell | Burst) => {
+  realSetImmediate(() => process.send?.('shape' in job ? runBurst(job) : SEEDS.map((seed) => runCell(job, seed))));
 });

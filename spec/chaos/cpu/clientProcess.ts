@@ -1,7 +1,9 @@
 /** A process of `--cpu`. It reports that it is ready, makes one burst of calls when it is told to, and reports a tally. */
 import { once } from 'node:events';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { KEY_SHAPES } from '../../support/keyShapes';
 import type { Endpoint } from '../../support/MasterConnection';
+import { Random } from '../../support/Random';
 import type { Burst, ClientName } from './bursts';
 import { type Call, openClient } from './clients';
 import { BURST_LIMIT_MS, type Tally } from './verdict';
@@ -13,6 +15,14 @@ export interface ClientSettings {
 }
 
 const { name, masters, burst } = JSON.parse(process.argv[2] ?? '') as ClientSettings;
+
+/** All clients draw the same keys, each under a prefix of its own. */
+const random = new Random(1);
+
+function keysOf(index: number): string[] {
+  const keys = typeof burst.keys === 'number' ? [index % burst.keys] : KEY_SHAPES[burst.keys](index, random);
+  return keys.map((key) => `${name}/${key}`);
+}
 
 async function work(): Promise<void> {
   // This must spin, because a thread that sleeps uses none of its quota.
@@ -30,7 +40,7 @@ async function makeCalls(call: Call): Promise<Tally> {
     errors[kind] = (errors[kind] ?? 0) + 1;
   };
   const calls = Array.from({ length: burst.calls }, (_, index) =>
-    call(`${name}/${index % burst.keys}`, work).then(() => (served += 1), countError),
+    call(keysOf(index), work).then(() => (served += 1), countError),
   );
   await Promise.race([Promise.all(calls), sleep(BURST_LIMIT_MS)]);
   const { user, system } = process.cpuUsage(cpuAtStart);
@@ -39,7 +49,7 @@ async function makeCalls(call: Call): Promise<Tally> {
 
 // A failure is left unhandled, so that it ends this process, and with it the run.
 void openClient(name, masters, burst).then(async (call) => {
-  await call(`${name}/first`, nextTurn);
+  await call([`${name}/first`], nextTurn);
   process.send?.('ready');
   await once(process, 'message');
   process.send?.(await makeCalls(call));

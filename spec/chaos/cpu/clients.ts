@@ -4,6 +4,7 @@ import Redlock from 'redlock';
 import { RedisLock } from '../../../lib';
 import DropIn from '../../../lib/redlock';
 import type { Endpoint } from '../../support/MasterConnection';
+import { Random } from '../../support/Random';
 import { PATIENT_MS } from '../../support/until';
 import type { Burst, ClientName } from './bursts';
 import { BURST_LIMIT_MS } from './verdict';
@@ -13,7 +14,7 @@ const RETRY_DELAY_MS = 200;
 const RETRY_JITTER_MS = 100;
 
 /** Runs `work` under a lock. Rejects if the lock is not acquired, or is lost. */
-export type Call = (key: string, work: () => Promise<void>) => Promise<void>;
+export type Call = (keys: string[], work: () => Promise<void>) => Promise<void>;
 
 export async function openClient(name: ClientName, masters: readonly Endpoint[], burst: Burst): Promise<Call> {
   switch (name) {
@@ -25,14 +26,17 @@ export async function openClient(name: ClientName, masters: readonly Endpoint[],
       return facadeCall(await openLock(masters, burst), burst);
     case 'withLock': {
       const lock = await openLock(masters, burst);
-      return (key, work) => lock.mutex(key, { ttl: burst.ttlMs }).withLock(work);
+      return (keys, work) => lock.mutex(keys, { ttl: burst.ttlMs }).withLock(work);
     }
   }
 }
 
-function redlockCall(Class: typeof Redlock, masters: readonly Endpoint[], { retries, ttlMs, holdMs }: Burst): Call {
+function redlockCall(Class: typeof Redlock, masters: readonly Endpoint[], burst: Burst): Call {
+  const { retries, ttlMs, holdMs, delaySpreadMs, notify } = burst;
+  const random = new Random(1);
   const clients = masters.map(({ host, port }) => new Redis({ host, port }));
   const redlock = new Class(clients, {
+    ...(!notify && { options: { notify } }),
     retryCount: retries,
     retryDelay: RETRY_DELAY_MS,
     retryJitter: RETRY_JITTER_MS,
@@ -40,9 +44,10 @@ function redlockCall(Class: typeof Redlock, masters: readonly Endpoint[], { retr
     automaticExtensionThreshold: (2 * ttlMs) / 3,
   });
   if (holdMs > ttlMs)
-    return (key, work) => redlock.using([key], ttlMs, (signal) => work().then(() => signal.throwIfAborted()));
-  return async (key, work) => {
-    const lock = await redlock.acquire([key], ttlMs);
+    return (keys, work) => redlock.using(keys, ttlMs, (signal) => work().then(() => signal.throwIfAborted()));
+  return async (keys, work) => {
+    const retryDelay = RETRY_DELAY_MS + Math.round(random.between(-0.5, 0.5) * delaySpreadMs);
+    const lock = await redlock.acquire(keys, ttlMs, { retryDelay });
     await work();
     await lock.release();
   };
@@ -51,18 +56,20 @@ function redlockCall(Class: typeof Redlock, masters: readonly Endpoint[], { retr
 function facadeCall(lock: RedisLock, { ttlMs, holdMs }: Burst): Call {
   // The facade requires a timeout. `redlock` has none, so this one must not end a call that is only slow.
   const timeoutMs = BURST_LIMIT_MS;
-  // `acquireLock` does not renew.
-  if (holdMs > ttlMs) return (key, work) => lock.withLock(null, key, ttlMs, { timeout: timeoutMs }, work);
-  return async (key, work) => {
+  return async (keys, work) => {
+    // `acquireLock` neither renews nor takes a list.
+    if (holdMs > ttlMs || keys.length > 1) return lock.withLock(null, keys, ttlMs, { timeout: timeoutMs }, work);
+    const [key = ''] = keys;
     await lock.acquireLock(null, key, ttlMs, timeoutMs);
     await work();
     await lock.releaseLock(null, key);
   };
 }
 
-async function openLock(connections: readonly Endpoint[], { retries }: Burst): Promise<RedisLock> {
+async function openLock(connections: readonly Endpoint[], { retries, notify }: Burst): Promise<RedisLock> {
   const options = {
     retries,
+    notify,
     retry_timeout: RETRY_DELAY_MS,
     retry_jitter: RETRY_JITTER_MS,
     connect_timeout: PATIENT_MS,

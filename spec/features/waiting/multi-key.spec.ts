@@ -1,6 +1,8 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
 import { sleep } from '../../../lib/runtime/sleep';
+import { KEY_SHAPES } from '../../support/keyShapes';
+import { Random } from '../../support/Random';
 import { until } from '../../support/until';
 import { DEFAULT_TTL_MS, LONG, useLocks, useMasters } from '../../support/locks';
 import { acquireEverywhere, inBackground, NO_POLLING, promptly, untilWaiting } from '../../support/waiting';
@@ -32,6 +34,22 @@ for (const size of [1, 3]) {
 
       await promptly(served, 'the waiter has both keys');
     });
+
+    for (const shape of ['payments', 'transfers'] as const) {
+      it(`is served in a burst of 600 ${shape}, and shares no key with another holder`, async () => {
+        const lock = await locks.opener(masters, {})();
+        const [random, held] = [new Random(1), new Set<string>()];
+        const use = (keys: readonly string[]): Promise<void> =>
+          lock.mutex(keys, { timeout: LONG }).withLock(async () => {
+            expect(keys.filter((key) => held.has(key))).to.deep.equal([]);
+            for (const key of keys) held.add(key);
+            await sleep(0);
+            for (const key of keys) held.delete(key);
+          });
+
+        await Promise.all(Array.from({ length: 600 }, (_, index) => use(KEY_SHAPES[shape](index, random))));
+      });
+    }
 
     it('acquires them when the last key is released', async () => {
       const [holder, lock] = [await open(), await open()];

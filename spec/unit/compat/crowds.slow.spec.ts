@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import sinon from 'sinon';
 import { ReleaseListener } from '../../../lib/acquire/ReleaseListener';
+import { LIFECYCLE } from '../../../lib/api/internalMembers';
 import { DropInOptions } from '../../../lib/compat/dropInOptions';
 import { closeSharedLocks, sharedLockFor } from '../../../lib/compat/sharedLocks';
 import { RoundTrips } from '../../../lib/master/connection/RoundTrips';
@@ -180,6 +181,32 @@ describe('Many calls of the drop-in class for one key', () => {
     const [late] = await burst(1, host);
 
     expect(300 + (late?.tookMs ?? 0)).to.be.above(longestMsIn(await masters.run(earlier)));
+  });
+
+  it('leave no line behind', async () => {
+    await holdElsewhere();
+    const host = await startHost();
+    await burst(20, host);
+    const { session } = sharedLockFor(host.clients, new DropInOptions({}))[LIFECYCLE];
+
+    expect(session?.localQueues.keyLines.size).to.equal(0);
+  });
+
+  it('do not miss a deleted key behind calls that poll more slowly', async () => {
+    await holdElsewhere();
+    const host = await startHost();
+    void start(20, host, release, { retryDelay: GUARD_MS });
+    await masters.advance(100);
+    masters.at(0).keyspace.delete('key');
+
+    expect(longestMsIn(await burst(1, host))).to.be.below(1_000);
+  });
+
+  it('get time to catch up after a stall, even with short delays', async () => {
+    const host = await startHost({ retryCount: 3, retryDelay: 10, retryJitter: 0 });
+    masters.at(0).hang(400);
+
+    expect(servedIn(await burst(40, host, (lock) => sleep(5).then(() => lock.release())))).to.be.at.least(20);
   });
 
   it('stay in line after those ahead of them have given up', async () => {

@@ -1,0 +1,215 @@
+/** The rules of `KeyLine` for lists of keys. `compat/crowds.slow.spec.ts` has those for the drop-in class. */
+import { expect } from 'chai';
+import sinon from 'sinon';
+import type { RedisLock } from '../../../lib';
+import { LIFECYCLE } from '../../../lib/api/internalMembers';
+import { Rounds } from '../../../lib/quorum/Rounds';
+import { GUARD_MS, useVirtualMasters } from '../../support/virtualMasters';
+
+interface Ending {
+  /** `served`, or the code of the error. */
+  readonly result: string;
+  readonly tookMs: number;
+}
+
+const PATIENT = { timeout: GUARD_MS };
+const DEFAULT_WAIT = {};
+
+const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+const times = <T>(count: number, make: (index: number) => T): T[] => Array.from({ length: count }, (_, at) => make(at));
+
+describe('Calls for overlapping lists of keys', () => {
+  const sandbox = sinon.createSandbox();
+  afterEach(() => sandbox.restore());
+  const masters = useVirtualMasters();
+  let lock: RedisLock;
+  let other: RedisLock;
+  let attempts: sinon.SinonSpy;
+  let customerCount: number;
+  beforeEach(async () => {
+    [lock, other] = [await masters.open({}, 1), await masters.open({}, 1)];
+    attempts = sandbox.spy(Rounds.prototype, 'acquire');
+    customerCount = 0;
+  });
+
+  async function endingOf(work: Promise<unknown>): Promise<Ending> {
+    const startedMs = performance.now();
+    const result = await work.then(
+      () => 'served',
+      ({ code }: { code: string }) => code,
+    );
+    return { result, tookMs: performance.now() - startedMs };
+  }
+  const call = (keys: string[], holdMs = 2, options: object = PATIENT, host = lock): Promise<Ending> =>
+    endingOf(host.mutex(keys, options).withLock(() => sleep(holdMs)));
+  const payment = (...shared: string[]): string[] => [...shared, `users/${customerCount++}`];
+  const pay = (count: number, holdMs = 2, options: object = PATIENT): Promise<Ending>[] =>
+    times(count, () => call(payment('shop'), holdMs, options));
+  const holdElsewhere = (key: string) => masters.run(other.mutex(key, { ttl: GUARD_MS }).acquire());
+
+  /** Keeps this many calls going until one of them fails, as it does when the lock is closed. */
+  function keepBusy(count: number, next: () => Promise<Ending>): void {
+    void times(count, async () => {
+      while ((await next()).result === 'served');
+    });
+  }
+
+  async function expectAll(calls: Promise<Ending>[], result: string, maxMs: number, minMs = 0): Promise<void> {
+    const endings = await masters.run(Promise.all(calls), 3 * GUARD_MS);
+    expect([...new Set(endings.map((each) => each.result))]).to.deep.equal([result]);
+    for (const { tookMs } of endings) expect(tookMs).to.be.within(minMs, maxMs);
+  }
+
+  it('need one attempt each, apart from the first few, and leave no line behind', async () => {
+    await expectAll(pay(100, 30), 'served', 5_000);
+
+    expect(attempts.callCount).to.be.below(120);
+    expect(lock[LIFECYCLE].session?.localQueues.keyLines.size).to.equal(0);
+  });
+
+  it('all ask at once if there are only four', async () => {
+    void pay(4);
+    await masters.advance(0);
+
+    expect(attempts.callCount).to.equal(4);
+  });
+
+  it('keep their timeout', async () => {
+    await holdElsewhere('shop');
+
+    await expectAll(pay(30, 2, { timeout: 2_000 }), 'LOCK_TIMEOUT', 2_100, 2_000);
+  });
+
+  it('keep a configured number of retries, even while the line moves', async () => {
+    lock = await masters.open({ retries: 5 }, 1);
+    void pay(40, 80);
+
+    await expectAll(pay(1), 'LOCK_TIMEOUT', 1_000, 500);
+  });
+
+  it('leave the line when they are cancelled', async () => {
+    const held = await holdElsewhere('shop');
+    const controller = new AbortController();
+    const [cancelled, later] = [pay(10, 2, { ...PATIENT, signal: controller.signal }), pay(10)];
+    await masters.advance(100);
+    controller.abort({ code: 'cancelled' });
+    await expectAll(cancelled, 'cancelled', 150);
+    await masters.run(held.release());
+
+    await expectAll(later, 'served', 400);
+  });
+
+  describe('with the default wait', () => {
+    it('wait while the shared key changes hands, and ask out of turn only once', async () => {
+      await expectAll(pay(30, 80, DEFAULT_WAIT), 'served', 3_500);
+
+      expect(attempts.callCount).to.be.below(80);
+    });
+
+    it('do so behind equal lists too', async () => {
+      await expectAll(
+        times(60, (index) => call(['shop', `users/${index % 30}`], 60, DEFAULT_WAIT)),
+        'served',
+        6_000,
+      );
+    });
+
+    it('give up if the shared key stays held', async () => {
+      await holdElsewhere('shop');
+
+      await expectAll(pay(30, 2, DEFAULT_WAIT), 'LOCK_TIMEOUT', 1_000, 300);
+    });
+
+    for (const stuck of ['archive', 'vault']) {
+      for (const [name, options] of Object.entries({ 'a timeout': PATIENT, 'the default wait': DEFAULT_WAIT })) {
+        it(`give up if their own key "${stuck}" stays held, behind a crowd with ${name}`, async () => {
+          await holdElsewhere(stuck);
+          void pay(60, 80, options);
+          await masters.advance(50);
+
+          await expectAll([call([stuck, 'shop'], 2, DEFAULT_WAIT)], 'LOCK_TIMEOUT', 1_200, 300);
+        });
+      }
+    }
+  });
+
+  for (const stuck of ['archive', 'vault']) {
+    it(`leave a free key to others while they wait for "${stuck}"`, async () => {
+      await holdElsewhere(stuck);
+      void times(20, () => call(payment(stuck, 'shop')));
+      await masters.advance(150);
+
+      await expectAll(pay(10), 'served', 300);
+    });
+  }
+
+  it('do not find out one at a time that their own keys are held', async () => {
+    for (let index = 0; index < 60; index += 1) await holdElsewhere(`users/${index}`);
+    void pay(60);
+
+    await expectAll(pay(1), 'served', 150);
+  });
+
+  it('do not starve a transfer between two busy accounts', async () => {
+    for (const shop of ['a', 'b']) keepBusy(6, () => call(payment(shop), 100 + 100 * Math.random()));
+    await masters.advance(1_000);
+
+    for (let count = 0; count < 5; count += 1) await expectAll([call(['a', 'b'])], 'served', 1_800);
+  });
+
+  it('keep their order of arrival when they come from a local queue', async () => {
+    void pay(10, 20);
+    const equal = times(10, () => (void pay(3, 20), call(['shop', 'regular'], 20)));
+    keepBusy(30, () => call(payment('shop'), 20));
+
+    await expectAll(equal, 'served', 2_000);
+  });
+
+  it('do not keep the place of an equal call that has given up in the wait queue', async () => {
+    const held = await holdElsewhere('shop');
+    void call(['shop', 'regular'], 2, { timeout: 100 });
+    await masters.advance(30);
+    const calls = [...pay(6), call(['shop', 'regular'])];
+    await masters.advance(120);
+    await masters.run(held.release());
+
+    await expectAll(calls, 'served', 330);
+  });
+
+  it('keep their share beside a rival that holds the key for long', async () => {
+    keepBusy(2, () => call(['shop'], 80, PATIENT, other));
+    await masters.advance(300);
+
+    await expectAll(pay(40), 'served', 1_500);
+  });
+
+  for (const pauseMs of [0, 2_000]) {
+    it(`notice a silent release ${pauseMs} ms after a line has formed, although they had backed off`, async () => {
+      await holdElsewhere('shop');
+      void pay(4);
+      await masters.advance(4_000);
+      const late = pay(1);
+      await masters.advance(pauseMs);
+      masters.at(0).keyspace.delete('shop');
+
+      await expectAll(late, 'served', pauseMs + 300);
+    });
+  }
+
+  it('do not keep a key reserved for long that a local holder needs in a nested call', async () => {
+    const audit = (): Promise<void> => lock.mutex('audit', PATIENT).withLock(() => sleep(2));
+    const order = (): Promise<Ending> =>
+      endingOf(lock.mutex(payment('shop'), PATIENT).withLock(() => sleep(150).then(audit)));
+
+    await expectAll(times(12, () => [order(), call(payment('audit', 'shop'), 150)]).flat(), 'served', 7_000);
+  });
+
+  for (const retryMs of [1, 100]) {
+    it(`keep their timeout without notifications, with a retry_timeout of ${retryMs}`, async () => {
+      lock = await masters.open({ notify: false, retry_timeout: retryMs, retry_jitter: 0 }, 1);
+      await holdElsewhere('shop');
+
+      await expectAll(pay(40, 2, { timeout: 500 }), 'LOCK_TIMEOUT', 550, 500);
+    });
+  }
+});
