@@ -15,7 +15,7 @@
  */
 import { isLockError, RedisLock } from 'pip-services4-redlock-node';
 
-const lock = new RedisLock(process.env.REDIS_URL);
+const lock = new RedisLock(process.env.REDIS_URL ?? 'redis://127.0.0.1:6381');
 
 /** Stands in for your work. */
 const charge = async (orderId) => `charged ${orderId}`;

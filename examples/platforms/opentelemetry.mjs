@@ -22,7 +22,7 @@ metrics.setGlobalMeterProvider(metering);
 
 instrumentLocks();
 
-const lock = new RedisLock('redis://127.0.0.1:6379');
+const lock = new RedisLock('redis://127.0.0.1:6381');
 const tracer = trace.getTracer('shop');
 await tracer.startActiveSpan('POST /orders/17', async (request) => {
   await lock.mutex('orders/17').withLock(() => tracer.startSpan('charge card').end());

@@ -9,8 +9,8 @@
 import { Redis } from 'ioredis';
 import { RedisLock, singleFlight } from 'pip-services4-redlock-node';
 
-const redis = new Redis(6379);
-const lock = new RedisLock('redis://127.0.0.1:6379');
+const redis = new Redis(6381);
+const lock = new RedisLock('redis://127.0.0.1:6381');
 const flight = singleFlight(lock);
 
 async function price(id: string, load: () => Promise<string>): Promise<string> {

@@ -30,7 +30,7 @@ class Accounts {
   }
 }
 
-const accounts = new Accounts(new RedisLock('redis://127.0.0.1:6379'));
+const accounts = new Accounts(new RedisLock('redis://127.0.0.1:6381'));
 await Promise.all([10, 20, 30].map((amount) => accounts.deposit('ann', amount)));
 console.log(accounts.balances.get('ann')); // 60
 await accounts.lock.close();

@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { isLockError, RedisLock, type Lease } from 'pip-services4-redlock-node';
 
-const lock = new RedisLock('redis://127.0.0.1:6379');
+const lock = new RedisLock('redis://127.0.0.1:6381');
 // The pool reads PGHOST, PGUSER and so on. Without a listener, a restart of the database would end the process.
 const db = new pg.Pool().on('error', console.error);
 

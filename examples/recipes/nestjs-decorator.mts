@@ -38,7 +38,7 @@ function Locked<KeyArgs extends unknown[]>(keyOf: (...args: KeyArgs) => string, 
 
 // This example is compiled without `experimentalDecorators`, so it applies two decorators by hand, from the bottom up.
 class Refunds {
-  readonly lock = new RedisLock('redis://127.0.0.1:6379');
+  readonly lock = new RedisLock('redis://127.0.0.1:6381');
 
   async refund(id: string): Promise<string> {
     return `refunded ${id}`;

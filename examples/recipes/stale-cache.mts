@@ -13,8 +13,8 @@ interface Entry {
   readonly freshUntil: number;
 }
 
-const redis = new Redis(6379);
-const lock = new RedisLock('redis://127.0.0.1:6379');
+const redis = new Redis(6381);
+const lock = new RedisLock('redis://127.0.0.1:6381');
 const flight = singleFlight(lock);
 
 let queries = 0;

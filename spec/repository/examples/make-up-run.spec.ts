@@ -35,7 +35,7 @@ describe(`${FILE} on PostgreSQL`, function () {
   const linesWith = (pattern: RegExp): string[] => [...outputs.values()].join('').match(pattern) ?? [];
 
   async function startHost(now: string): Promise<Host> {
-    let text = replaced(pageAt(FILE).text, 'redis://127.0.0.1:6379', masters[0]?.uri ?? '');
+    let text = replaced(pageAt(FILE).text, 'redis://127.0.0.1:6381', masters[0]?.uri ?? '');
     text = replaced(text, 'Date.now()', `Date.parse('${now}')`);
     text = replaced(text, 'await sleep(1_000, null, { signal });', WORK);
     text = replaced(text, 'for (;;)', "console.log('up'); $&");

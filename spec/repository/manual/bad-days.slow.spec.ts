@@ -15,7 +15,7 @@ const FAILURE = 'the database is gone';
 /** Defines `work`, which does what `nextWork` says once, and then succeeds, so that a retry finds a good day. */
 const WORK = `
 import { Redis as Admin } from 'ioredis';
-const admin = new Admin(6379);
+const admin = new Admin(6381);
 let nextWork = 'succeeds';
 async function work(result) {
   const kind = nextWork;
@@ -103,7 +103,7 @@ const RECIPES: Readonly<Record<string, Recipe>> = {
   },
   'cache.mts': {
     source: () => replaced(recipe('cache', 'async function serveThree'), 'sleep(500, `price of ${id}`)', "work('42')"),
-    caller: 'const call = cacheOf(new Redis(6379));',
+    caller: 'const call = cacheOf(new Redis(6381));',
     outcomes: ['42', FAILURE, '42'],
   },
   'cache-invalidation.mts': {
@@ -172,8 +172,8 @@ describe('On a bad day,', function () {
   async function run(...parts: readonly string[]): Promise<{ readonly outcomes: string[]; readonly log: string }> {
     const text = parts
       .join('\n')
-      .replaceAll('process.env.REDIS_URL', "'redis://127.0.0.1:6379'")
-      .replace(/\b63(?:79|81)\b/g, String(masters[0]?.port))
+      .replaceAll('process.env.REDIS_URL', 'undefined')
+      .replace(/\b6381\b/g, String(masters[0]?.port))
       .replace(/(new (?:RedisLock|Locks)\([^,()]+)\)/g, `$1, ${JSON.stringify(GENEROUS_TIMEOUTS)})`);
     const block = { file: 'bad-day.md', language: 'ts', line: 1, text };
     programs.build([block]);
@@ -205,7 +205,7 @@ describe('On a bad day,', function () {
       import { NestFactory } from '@nestjs/core';
       import { FastifyAdapter } from '@nestjs/platform-fastify';
       import { Cron, ScheduleModule } from '@nestjs/schedule';
-      const lock = new RedisLock('redis://127.0.0.1:6379');
+      const lock = new RedisLock('redis://127.0.0.1:6381');
       const isHeld = async (key) => String((await lock.inspect(key)).isHeld);
       const nobody = { canActivate: () => false };
       let onReport;

@@ -32,7 +32,7 @@ export const blockWith = (file: string, text: string): Block =>
  *
  * @param port that of the server for the added `lock`
  */
-export function completed(block: Block, port = 6379): Block {
+export function completed(block: Block, port = 6381): Block {
   const { language, text } = block;
   if (language !== 'ts' || text.includes(`from '${PACKAGE}'`)) return block;
   const calls = (name: string): boolean => new RegExp(`\\b${name}\\(`).test(text);

@@ -54,7 +54,7 @@ describe('The documented setup', function () {
   it('for OpenTelemetry exports the documented trace, and the metrics', async () => {
     // The console exporters print with console.dir.
     const asJson = 'console.dir = (value) => console.log(JSON.stringify(value));';
-    const service = pageAt('examples/platforms/opentelemetry.mjs').text.replace('6379', String(masters[0]?.port));
+    const service = pageAt('examples/platforms/opentelemetry.mjs').text.replace('6381', String(masters[0]?.port));
     const exported = (await run('opentelemetry', `${asJson}\n${service}`)).map((line) => JSON.parse(line) as Exported);
 
     const spans = exported.filter(({ id }) => id !== undefined);
