@@ -107,11 +107,11 @@ async function restartWithData(server: RedisServer): Promise<void> {
   assert.equal(await asAdmin(server, 'EXISTS', ...keys), 2, 'the writes of a script survive a restart');
 }
 
-async function assertNothingDenied(servers: readonly RedisServer[]): Promise<void> {
+export async function assertNothingDenied(servers: readonly RedisServer[]): Promise<void> {
   for (const server of servers) assert.deepEqual(await asAdmin(server, 'ACL', 'LOG'), []);
 }
 
-const asAdmin = (server: RedisServer, ...command: readonly string[]): Promise<unknown> =>
+export const asAdmin = (server: RedisServer, ...command: readonly string[]): Promise<unknown> =>
   as('admin', server, ...command);
 
 async function as(user: string, { host, port }: RedisServer, ...command: readonly string[]): Promise<unknown> {

@@ -47,6 +47,11 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
     'until redlock status --all; do sleep 1; done',
     'examples/procedures.slow.spec.ts repeats that command between restarts',
   ],
+  ['port 0', 'production.slow.spec.ts runs it'],
+  ['{', 'likewise'],
+  ["import { readFileSync } from 'node:fs';", 'likewise'],
+  ['redlock list --config locks.json', 'likewise'],
+  ['redlock release orders/17 --force --config locks.json', 'likewise'],
   ['POST /orders/17', 'services.slow.spec.ts compares it with the real trace'],
   ['$ redlock status', 'on-call.slow.spec.ts compares it with the real output'],
   ['$ redlock inspect orders/17', 'likewise'],
@@ -58,7 +63,7 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
 
 /** Quotations are left out, because the files that they come from are run, and quotations.spec.ts compares the two. */
 const printed = USER_PAGES.flatMap(blocksOf).filter(({ quotedFrom }) => quotedFrom === undefined);
-const blocks = [...printed.map((block) => completed(block, 6381)), ...EXAMPLES];
+const blocks = [...printed.map((block) => completed(block)), ...EXAMPLES];
 const firstLineOf = ({ text }: Block): string => text.split('\n')[0] ?? '';
 const isIn = (language: string) => (block: Block) => block.language === language;
 
@@ -146,6 +151,18 @@ describe('The code in the documentation', function () {
       expect(left.flat().some((key) => key !== GUARD_KEY)).to.equal(isKept);
     });
   }
+
+  // Some recipes use one master and others all three, so each finds the records of another set of masters.
+  it("runs the README's examples before and after all recipes, without a flush in between", async () => {
+    const readme = blocks.filter((block) => block.file === 'README.md' && isProgram(block));
+    for (const block of [...readme, ...EXAMPLES.filter(isProgram), ...readme]) {
+      const { output, errors } = await programs.run(block);
+      // The README's second example counts its runs in a file.
+      const printedLines = output.map((line) => line.replace(/^Invoice \d+$/, 'Invoice 1'));
+      expect(printedLines, block.file).to.deep.equal(documentedOutput(block));
+      expect(errors, block.file).to.match(allowedErrors(block));
+    }
+  });
 
   for (const block of blocks.filter(isIn('yaml'))) {
     it(`in ${block.file}:${block.line} configures a lock on three masters without a warning`, async () => {

@@ -25,7 +25,8 @@ export interface Run {
  * Compiles and runs code blocks the way a user would: they import the package by name, so they can reach only its exports.
  */
 export class Programs {
-  private readonly folder = mkdtempSync(join(tmpdir(), 'pages-'));
+  /** The working directory of the programs. */
+  readonly folder = mkdtempSync(join(tmpdir(), 'pages-'));
   /** How often each file has been written. The language service uses the count as the file's version. */
   private readonly written = new Map<string, number>();
   /** Shared by all blocks, so that the declarations of the dependencies are parsed only once. */
