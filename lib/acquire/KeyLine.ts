@@ -28,8 +28,8 @@ export class KeyLine extends TimerOrigin {
   /** The number of claims that makes a later call wait. Refusals can raise it, and a grant resets it. */
   maxClaims = 1;
   /**
-   * Whether a local release has gone to a waiter outside this line. Holders then claim nothing, so that the next call
-   * joins the masters' wait queue before each release. Otherwise that rival would get every second turn.
+   * Whether a local release has ever gone to a waiter outside this line. Holders then claim nothing, so that the next
+   * call joins the masters' wait queue before each release. Otherwise that rival would get every second turn.
    */
   hasRival = false;
   latestHolder: LocalWaiter | null = null;

@@ -7,7 +7,7 @@ import type { ShortLivedMap } from '../runtime/ShortLivedMap';
 import { WakeableTimer } from '../runtime/WakeableTimer';
 import { KeyLine, MAX_POLLING_CALLS } from './KeyLine';
 import type { LocalWaiter } from './LocalQueue';
-import { awaitedKeyIndex, isKeyHeld, queuePosition } from './retryHints';
+import { awaitedKeyIndex, holdersOfKeys, queuePosition } from './retryHints';
 
 /**
  * A holder's claim saves the next call a refusal. It is short, because a lock can end without this process noticing,
@@ -15,6 +15,9 @@ import { awaitedKeyIndex, isKeyHeld, queuePosition } from './retryHints';
  */
 const HOLDER_CLAIM_MS = 100;
 const DROP_IN_HOLDER_CLAIM_MS = 10;
+
+/** If so few of a line's calls want another key, a refusal of that key says little about the rest of the line. */
+const MINOR_KEY_FRACTION = 0.25;
 
 export class LinePlace {
   readonly arrival: number;
@@ -62,36 +65,33 @@ export class LinePlace {
     this.waiter.wake('ready');
   }
 
-  onFailed(
-    failure: FailedAttempt,
-    attempt: { joinsWaitQueue: boolean; isReserving: boolean; isSubscribed: boolean },
-  ): void {
+  onFailed(failure: FailedAttempt, joinedWaitQueue: boolean, isReserving: boolean, isSubscribed: boolean): void {
     const { lines } = this;
     // A call that has tried out of turn stays in line, unless it needs a held key that no crowd is asking for.
-    if (this.isWaiting && !lines.some((line, index) => !line.isCrowded && isKeyHeld(failure, index))) return;
+    if (this.isWaiting && !holdersOfKeys(failure).some((holder, at) => holder && !lines[at]?.isCrowded)) return;
     const index = awaitedKeyIndex(failure);
-    const claimed = new Set(lines.slice(attempt.isReserving ? 0 : index, index + 1));
+    const claimed = new Set(index === -1 ? [] : lines.slice(isReserving ? 0 : index, index + 1));
     for (const line of this.#handedOver.splice(0)) line.hasRival ||= claimed.has(line);
+    const mustPoll = joinedWaitQueue && queuePosition(failure) === null;
     for (const line of lines) {
-      // In an outage, each call has to fail within its own limits. `waitInLine` says why notifications are needed.
-      if (failure.kind !== 'taken' || (attempt.joinsWaitQueue && !attempt.isSubscribed)) line.maxClaims = Infinity;
-      else if (claimed.has(line) && attempt.joinsWaitQueue && queuePosition(failure) === null)
-        line.maxClaims = MAX_POLLING_CALLS;
+      // No call waits in line in an outage, in which each has to fail within its own limits, or without notifications.
+      if (failure.kind !== 'taken' || (joinedWaitQueue && !isSubscribed)) line.maxClaims = Infinity;
+      else if (mustPoll && claimed.has(line)) line.maxClaims = MAX_POLLING_CALLS;
 
       if (claimed.has(line)) {
         line.stuckSinceMs = Math.min(performance.now(), Math.max(line.stuckSinceMs, this.waiter.queue.lastProgressMs));
       } else if (line.claims.has(this)) {
         line.stuckSinceMs = Infinity;
         // Many payments may each need a locked customer. If they found that out one at a time, the shop would be idle.
-        if (lines[index]?.isCrowded === false) line.maxClaims += 1;
+        if ((lines[index]?.callCount ?? Infinity) <= MINOR_KEY_FRACTION * line.callCount) line.maxClaims += 1;
       }
     }
-    this.#claimOnly((line) => claimed.has(line));
+    this.#setClaimsAndStartOthers((line) => claimed.has(line));
   }
 
   onAcquired(): void {
     for (const line of this.lines) line.onAcquired(this.waiter);
-    this.#claimOnly(({ hasRival }) => !hasRival);
+    this.#setClaimsAndStartOthers(({ hasRival }) => !hasRival);
     if (this.lines.every(({ waiting }) => waiting.length === 0)) return this.leave();
     this.#holderTimer.start(this.isDropIn ? DROP_IN_HOLDER_CLAIM_MS : HOLDER_CLAIM_MS, null, () => this.leave());
     this.waiter.watchExpiry();
@@ -100,7 +100,7 @@ export class LinePlace {
   /** Calling it again does nothing. */
   leave(): void {
     for (const line of this.lines) if (--line.callCount === 0) this.linesByName.delete(line.name);
-    this.#claimOnly(() => false);
+    this.#setClaimsAndStartOthers(() => false);
     this.lines = [];
     this.#handedOver = [];
     this.#holderTimer.wake('cancelled');
@@ -115,8 +115,8 @@ export class LinePlace {
     }
   }
 
-  /** Changes the call's claims, and starts the calls that nothing blocks any longer. */
-  #claimOnly(isClaimed: (line: KeyLine) => boolean): void {
+  /** Ends the call's wait in line, changes its claims, and starts the calls that nothing blocks any longer. */
+  #setClaimsAndStartOthers(isClaimed: (line: KeyLine) => boolean): void {
     const mayHaveRoom = this.lines.filter((line) => line.maxClaims > 1 || (line.claims.has(this) && !isClaimed(line)));
     this.#setClaims(isClaimed);
     for (const line of mayHaveRoom) {

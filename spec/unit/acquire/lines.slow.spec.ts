@@ -3,6 +3,7 @@ import { expect } from 'chai';
 import sinon from 'sinon';
 import type { RedisLock } from '../../../lib';
 import { LIFECYCLE } from '../../../lib/api/internalMembers';
+import { RoundTrips } from '../../../lib/master/connection/RoundTrips';
 import { Rounds } from '../../../lib/quorum/Rounds';
 import { GUARD_MS, useVirtualMasters } from '../../support/virtualMasters';
 
@@ -114,10 +115,35 @@ describe('Calls for overlapping lists of keys', () => {
       );
     });
 
+    it('count a round trip as a part of each retry', async () => {
+      sandbox.stub(RoundTrips.prototype, 'record').callsFake(function (this: RoundTrips) {
+        this.minMs = 8;
+      });
+      lock = await masters.open({ retries: 20, retry_timeout: 1, retry_jitter: 0 }, 1);
+
+      await expectAll(pay(20, 60, DEFAULT_WAIT), 'served', 2_000);
+    });
+
+    for (const lockedAfterMs of [0, 1_000]) {
+      it(`keep the shop in use if some of their customers are locked after ${lockedAfterMs} ms`, async () => {
+        const calls = pay(60, 60, DEFAULT_WAIT);
+        const isLocked = (index: number): boolean => index > 20 && index % 3 === 0;
+        await masters.advance(lockedAfterMs);
+        void times(60, (index) => isLocked(index) && call([`users/${index}`], GUARD_MS, PATIENT, other));
+
+        await expectAll(
+          calls.filter((_, index) => !isLocked(index)),
+          'served',
+          4_000,
+        );
+      });
+    }
+
     it('give up if the shared key stays held', async () => {
       await holdElsewhere('shop');
 
-      await expectAll(pay(30, 2, DEFAULT_WAIT), 'LOCK_TIMEOUT', 1_000, 300);
+      // A call waits in line for about 800 ms, and still has its retries if its turn comes at the end of that.
+      await expectAll(pay(30, 2, DEFAULT_WAIT), 'LOCK_TIMEOUT', 1_300, 300);
     });
 
     for (const stuck of ['archive', 'vault']) {
@@ -145,9 +171,19 @@ describe('Calls for overlapping lists of keys', () => {
 
   it('do not find out one at a time that their own keys are held', async () => {
     for (let index = 0; index < 60; index += 1) await holdElsewhere(`users/${index}`);
-    void pay(60);
+    void times(300, (index) => call(['shop', `users/${index % 60}`, `vouchers/${index}`]));
 
-    await expectAll(pay(1), 'served', 150);
+    await expectAll([call(['shop', 'users/free'])], 'served', 150);
+  });
+
+  it('keep the shop in use behind long holders, although some of their customers are locked', async () => {
+    for (let index = 0; index < 30; index += 3) await holdElsewhere(`users/${index}`);
+
+    await expectAll(
+      pay(30, 150).filter((_, index) => index % 3 > 0),
+      'served',
+      4_500,
+    );
   });
 
   it('do not starve a transfer between two busy accounts', async () => {
@@ -196,13 +232,19 @@ describe('Calls for overlapping lists of keys', () => {
     });
   }
 
-  it('do not keep a key reserved for long that a local holder needs in a nested call', async () => {
-    const audit = (): Promise<void> => lock.mutex('audit', PATIENT).withLock(() => sleep(2));
-    const order = (): Promise<Ending> =>
-      endingOf(lock.mutex(payment('shop'), PATIENT).withLock(() => sleep(150).then(audit)));
+  for (const [nested, holder] of [
+    ['audit', 'local'],
+    ['trail', 'remote'],
+  ] as const) {
+    it(`leave "${nested}" to a ${holder} holder of the shop that needs it in a nested call`, async () => {
+      const host = holder === 'local' ? lock : other;
+      const record = (): Promise<void> => host.mutex(nested, PATIENT).withLock(() => sleep(2));
+      const order = (): Promise<Ending> =>
+        endingOf(host.mutex(payment('shop'), PATIENT).withLock(() => sleep(150).then(record)));
 
-    await expectAll(times(12, () => [order(), call(payment('audit', 'shop'), 150)]).flat(), 'served', 7_000);
-  });
+      await expectAll(times(12, () => [order(), call(payment(nested, 'shop'), 150)]).flat(), 'served', 7_000);
+    });
+  }
 
   for (const retryMs of [1, 100]) {
     it(`keep their timeout without notifications, with a retry_timeout of ${retryMs}`, async () => {
