@@ -37,7 +37,7 @@ const TLS_WORD = /^(?:use|enable)?(?:tls|ssl)|(?:tls|ssl)$|^secure|^encrypt|^una
 const DISABLED_VALUES: readonly string[] = ['', 'false', 'no', '0', 'off', 'none', 'disable', 'disabled', 'never'];
 
 /** Whether a value turns its setting off, in any library's spelling. */
-const isDisabled = (value: string): boolean => DISABLED_VALUES.includes(value.toLowerCase());
+export const isDisabled = (value: string): boolean => DISABLED_VALUES.includes(value.toLowerCase());
 
 /** Whether a key turns TLS on or off, in any spelling: `useTls` is `use_tls`. */
 export function isTlsFlag(key: string): boolean {

@@ -9,6 +9,7 @@ import { STOP_FIRST } from '../../contract/remedies';
 import type { ConnectionConfig } from '../ConnectionConfig';
 import { KNOWN_OPTIONS } from '../LockOptions';
 import type { Section } from '../Section';
+import { isDisabled } from '../tls/tls';
 
 /** It names the section of a prefix, because the parser would refuse one that stays in a wrong section. */
 const ADVICE =
@@ -26,7 +27,7 @@ export function inheritedSettingWarnings(
   const paths = ['', 'options.', ...connections.map(({ section }) => section.fullKey(''))];
   const keys = new Set([
     ...['connection', 'connections', 'options', ...KNOWN_OPTIONS.map((name) => `options.${name}`)],
-    ...connections.flatMap(unsetKeysOf),
+    ...connections.flatMap((connection) => unsetKeysOf(connection, settings)),
     // The application may have built its `key_prefix` from one of these.
     ...(given.has('options.key_prefix') ? [] : paths.flatMap((path) => [`${path}key_prefix`, `${path}keyPrefix`])),
   ]);
@@ -43,23 +44,34 @@ export const inheritedOptionNames = (options: object): readonly string[] =>
   [...KNOWN_OPTIONS, 'keyPrefix'].filter((name) => isInherited(options, name));
 
 /** The settings for which a connection uses a default. A missing host or password causes an error of its own. */
-function unsetKeysOf({ section, endpoint, tls, client }: ConnectionConfig): readonly string[] {
+function unsetKeysOf({ section, endpoint, tls, client }: ConnectionConfig, settings: object): readonly string[] {
   if (client !== undefined) return [];
-  // Beside a URI, getters usually just return its parts.
+  // Beside a URI, getters usually just return its parts. But a value that asks for TLS contradicts a plain URI, and
+  // the password would be sent unencrypted.
   const hasUri = section.has('uri') || section.has('url');
+  const mayWantTls = (name: string): boolean =>
+    !hasUri || (endpoint?.target.kind !== 'memory' && isTurnedOn(findInherited(settings, section.fullKey(name))));
   return [
     ...(endpoint?.db || section.has('db') ? [] : ['db', 'database']),
     ...(hasUri || section.has('port') ? [] : ['port', 'socket.port']),
-    ...(hasUri || tls !== null ? [] : ['tls', 'ssl', 'socket.tls']),
+    ...(tls !== null ? [] : ['tls', 'ssl', 'socket.tls'].filter(mayWantTls)),
   ].map((name) => section.fullKey(name));
 }
 
+/** Whether a flag or a section is known to be on. The value of a getter is unknown. */
+function isTurnedOn(property: PropertyDescriptor | null): boolean {
+  const value: unknown = (findProperty(property?.value, 'enabled') ?? property)?.value;
+  return typeof value === 'string' ? !isDisabled(value) : Boolean(value);
+}
+
 /** Whether a dotted key leads to a getter or a value that is not an own enumerable property. Methods do not count. */
-function isInherited(object: unknown, key: string): boolean {
+export const isInherited = (object: unknown, key: string): boolean => findInherited(object, key) !== null;
+
+function findInherited(object: unknown, key: string): PropertyDescriptor | null {
   const property = findProperty(object, key);
-  if (property?.enumerable === false) return typeof property.value !== 'function';
+  if (property?.enumerable === false) return typeof property.value === 'function' ? null : property;
   const [name = '', ...rest] = key.split('.');
-  return rest.length > 0 && isInherited(findProperty(object, name)?.value, rest.join('.'));
+  return rest.length > 0 ? findInherited(findProperty(object, name)?.value, rest.join('.')) : null;
 }
 
 /** An inherited property counts as not enumerable. A proxy is skipped, because it may throw for an unknown name. */

@@ -24,6 +24,7 @@ describe('A setting that is inherited or a getter of a class', () => {
   const masters = useMasters(1);
   const [host, uri] = ['a', 'redis://a:7000/2'];
   const prefixed = { key_prefix: 'shop:' };
+  const tlsGetter = Object.defineProperty({}, 'tls', { get: () => true });
 
   const rows: [title: string, config: unknown, names: string[], options?: object][] = [
     ['the second argument', uri, ['options.ttl', 'options.key_prefix'], new Options()],
@@ -46,6 +47,14 @@ describe('A setting that is inherited or a getter of a class', () => {
     ['a part of the prefix in use', inherit({ keyPrefix: 'shop:' }, { uri }), [], { key_prefix: 'shop:locks:' }],
     ['an overridden default', uri, [], inherit({ key_prefix: 'other:' }, prefixed)],
     ['parts of the URI', inherit({ host, port: 7000, db: 2, tls: false }, { uri }), []],
+    ['TLS beside a URI', { connection: inherit({ tls: true }, { uri }) }, ['connection.tls']],
+    ['a TLS section beside a URI', inherit({ ssl: { servername: host } }, { url: uri }), ['ssl']],
+    ['TLS beside a URI that has it', inherit({ tls: true }, { uri: 'rediss://a' }), []],
+    ['TLS that a variable turns off', inherit({ tls: 'false' }, { uri }), []],
+    ['a TLS section that is turned off', inherit({ tls: { enabled: false } }, { uri }), []],
+    ['TLS in a unit test', inherit({ tls: true }, { uri: 'memory://a' }), []],
+    ['a TLS getter beside a host', inherit(tlsGetter, { host }), ['tls']],
+    ['a TLS getter, which may only repeat the URI', inherit(tlsGetter, { uri }), []],
     ['parts of the socket options', inherit({ host, port: 7000 }, { socket: { host, port: 7000 } }), []],
     ['a method', inherit({ db: () => 2 }, { host }), []],
     ['a client', [inherit({ db: 2 }, { options: { host }, duplicate() {} })], []],
