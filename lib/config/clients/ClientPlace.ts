@@ -6,6 +6,7 @@ import { printable } from '../../contract/printable';
 import { STOP_FIRST } from '../../contract/remedies';
 import { formatHostAndPort, type MasterEndpoint, type PlaceCheck } from '../MasterEndpoint';
 import { DEFAULT_PORT } from '../uri/redisUri';
+import { DATABASE_ONLY_IN_QUERY } from '../warnings/warnings';
 import { type ClientSettings, toAddress, trackedDatabase } from './clientSettings';
 
 type SocketAddress = Pick<ClientSettings, 'host' | 'port' | 'path'>;
@@ -51,7 +52,11 @@ export class ClientPlace implements PlaceCheck {
 
   describeDifference(endpoint: MasterEndpoint): string | null {
     try {
-      return this.describeSharedSocket(endpoint.address) ?? this.#describeLateSelect(endpoint);
+      return (
+        this.describeSharedSocket(endpoint.address) ??
+        this.#describeLateSelect(endpoint) ??
+        this.#describeQuery(endpoint)
+      );
     } catch {
       // A proxy may throw once the application has disposed of its client. The lock has its own connection.
       return null;
@@ -80,6 +85,17 @@ export class ClientPlace implements PlaceCheck {
       `The client in ${printable(this.path)} has selected database ${selected} since the lock read its settings. The ` +
       `lock stays in database ${db}, and does not exclude processes that lock in database ${selected}. Give the lock ` +
       `a client that has the db option and never calls select(). A db other than ${db} moves the locks. ${STOP_FIRST}`
+    );
+  }
+
+  /** The advice leaves the client's URL alone, because changing that could move the application's data. */
+  #describeQuery({ db }: MasterEndpoint): string | null {
+    const named = Number(DATABASE_ONLY_IN_QUERY.exec(this.#origin?.url ?? '')?.[1] ?? db);
+    if (named === db) return null;
+    return (
+      `The client in ${printable(this.path)} ignores ?db=${named} in its URL, so the lock uses database ${db}, and ` +
+      'does not exclude processes that pass that URL or an ioredis client for it. Give the lock of every process ' +
+      `its own URL with the same path, such as /${db}. That can move the locks. ${STOP_FIRST}`
     );
   }
 

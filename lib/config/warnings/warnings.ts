@@ -47,8 +47,8 @@ export function emptySectionWarnings(settings: ConfigSource, connections: readon
     );
 }
 
-/** Matches a valid URI that has the parameter `db` and no path. */
-const DATABASE_ONLY_IN_QUERY = /^\w+:\/\/[^/?]*\/?\?(?:.*&)?db=/;
+/** Matches a valid URI that has the parameter `db` and no path, and captures the number. */
+export const DATABASE_ONLY_IN_QUERY = /^\w+:\/\/[^/?]*\/?\?(?:.*&)?db=(\d*)/;
 
 /**
  * Warns of `?db=`, which `ioredis` applies and `redis` ignores. Two processes that share the URI would both get a lock

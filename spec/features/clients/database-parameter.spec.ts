@@ -1,10 +1,11 @@
 import { expect } from 'chai';
+import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { readConnection } from '../../../lib/config/ConnectionConfig';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { Section } from '../../../lib/config/Section';
 import { discoveredSettingWarnings } from '../../../lib/config/unreadSettings';
-import { collectWarnings, LONG, useLocks, useMasters } from '../../support/locks';
+import { collectWarnings, existsOnAll, LONG, useLocks, useMasters } from '../../support/locks';
 
 describe('A URI with the parameter db, which a client of redis ignores', () => {
   const locks = useLocks();
@@ -17,6 +18,7 @@ describe('A URI with the parameter db, which a client of redis ignores', () => {
     ['?db=3', '/0', true],
     ['?db=0', '?db=0', true],
     ['/3?db=3', '/3?db=3', true],
+    ['/0?db=3', '/0', true],
     ['/3', '/3', true],
   ] as const) {
     it(`${isShared ? 'shares the locks' : 'causes a warning'} if the client has ${ofClient} and the lock ${ofLock}`, async () => {
@@ -27,7 +29,25 @@ describe('A URI with the parameter db, which a client of redis ignores', () => {
       await fromClient.acquireLock(null, 'key', LONG);
 
       expect(await fromUri.tryAcquireLock(null, 'key', LONG)).to.equal(!isShared);
-      expect([clientWarnings, warnings].map(mentionsParameter)).to.deep.equal([false, !isShared]);
+      expect([clientWarnings, warnings].map(mentionsParameter)).to.deep.equal([ofClient === '?db=3', !isShared]);
+    });
+  }
+
+  for (const [title, options, isShared] of [
+    ['causes a warning for that client, whose locks stay in database 0', {}, false],
+    ['causes no warning for that client if its options name the same database', { database: 3 }, true],
+  ] as const) {
+    it(title, async () => {
+      const url = `redis://127.0.0.1:${masters[0]?.port}/?family=4&db=3`;
+      const [warnings, ioredisWarnings]: [string[], string[]] = [[], []];
+      const lock = await locks.open({ connection: createClient({ url, ...options }) }, collectWarnings(warnings));
+      const connection = new Redis(url, { lazyConnect: true });
+      const other = await locks.open({ connection }, collectWarnings(ioredisWarnings));
+      await lock.acquireLock(null, 'key', LONG);
+
+      expect(await other.tryAcquireLock(null, 'key', LONG)).to.equal(!isShared);
+      expect(await existsOnAll(masters, 'key')).to.equal(!isShared);
+      expect([warnings, ioredisWarnings].map(mentionsParameter)).to.deep.equal([!isShared, false]);
     });
   }
 
