@@ -5,9 +5,11 @@
  */
 import { types } from 'node:util';
 import { letterDistance } from '../../config/Section';
+import { isInherited } from '../../config/warnings/inheritedSettings';
 import { type ContextLike, plainObjectKeys } from '../../contract/Context';
 import { sharedSymbol } from '../../contract/copies';
 import { printable } from '../../contract/printable';
+import { STOP_FIRST } from '../../contract/remedies';
 import { findCloseOptions, isAbortSignal, OPTION_NAMES, type CallWithOptions } from './checkOptions';
 
 /**
@@ -51,6 +53,22 @@ export function overrideOptions<Options extends object>(
   overrides: Partial<NoInfer<Options>>,
 ): Options {
   return Object.assign({}, options, overrides);
+}
+
+/**
+ * Warns of the getters and inherited options that a copy has lost. Copying them would break programs that work: a
+ * `get signal()` that makes a deadline would be read once, and would then abort every later call of its mutex.
+ */
+export function warnOfDroppedOptions(lock: WarningSink, given: object, copy: object, call: CallWithOptions): void {
+  if (isPlainObject(given)) return;
+  for (const name of OPTION_NAMES[call]) {
+    // A mutex reads `reentrant` from the original.
+    if (name === 'reentrant' || !isInherited(given, name) || name in copy) continue;
+    lock[WARN]?.(
+      `${call}() ignores the option ${name} because it is inherited, or is a getter of a class. To apply it, pass it ` +
+        `in a plain object to each call that acquires the lock${name === 'places' ? `. ${STOP_FIRST}` : ''}`,
+    );
+  }
 }
 
 /** Warns if a signal follows the options of a call. The caller would believe that the call can be cancelled. */
