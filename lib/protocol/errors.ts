@@ -192,7 +192,7 @@ export function concernsOneKey({ kind, message }: MasterError): boolean {
 const NO_PASSWORD = 'NOAUTH Authentication required; add the password for this server to the configuration';
 
 /** What to do about an error reply. It follows the server's own text, which operators may want to search for. */
-const REPLY_REMEDIES: Readonly<Partial<Record<MasterErrorKind, string>>> = {
+export const REPLY_REMEDIES: Readonly<Partial<Record<MasterErrorKind, string>>> = {
   'wrong-password': 'check the configured username and password',
   'too-many-clients': "close unused connections, or raise the server's maxclients",
   'read-only': `unless a failover is in progress, ${FOLLOW_THE_MASTER}`,

@@ -125,7 +125,7 @@ describe('MasterClient', () => {
     const error = await abstentionOf(acquire(reply));
 
     expect(error).to.be.instanceOf(MasterError).and.to.include({ kind: 'foreign-key', address: 'm:1' });
-    expect(error.message).to.include('"some \\"key\\""').and.to.include('hash');
+    expect(error.message).to.include('"some \\"key\\""').and.to.include('hash').and.to.include('options.key_prefix');
     expect(voteOf(1)).to.eql({ kind: 'none', error });
   });
 
