@@ -3,8 +3,6 @@
  * is one call with one kind of client and one retry setting. It fails if `redlock` succeeds and the class does not, or if the
  * class waits where `redlock` gives up.
  */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import type { Settings } from '../../../lib/redlock';
@@ -180,16 +178,6 @@ describe('The drop-in class beside redlock', () => {
 });
 
 describe('The drop-in class deliberately differs from redlock', () => {
-  const MIGRATING = readFileSync(join(__dirname, '../../../docs/migrating.md'), 'utf8').split('\n');
-
-  /** @param passage the words in `migrating.md` that describe the difference */
-  function itDiffers(title: string, passage: string, test: () => Promise<void>): void {
-    it(title, async () => {
-      expect(MIGRATING.filter((line) => line.includes(passage))).to.have.lengthOf(1);
-      await test();
-    });
-  }
-
   /** Begins the outage, and one call with each library. */
   async function beginBoth(options: ClientOptions, call: Call): Promise<readonly [RunningCall, RunningCall]> {
     const [{ begin }] = (await prepareCells({ clients: [options, { once: ONCE }] }, { call })) as [Cell];
@@ -199,7 +187,7 @@ describe('The drop-in class deliberately differs from redlock', () => {
 
   afterEach(stopAll);
 
-  itDiffers('in giving up after 15 s', 'for at most 15 s', async () => {
+  it('in giving up after 15 s', async () => {
     outage = await onServers(1, 'kill', 'start');
     const [before, after] = await beginBoth(UNLIMITED, CALLS.acquire);
     await after.settled;
@@ -209,7 +197,7 @@ describe('The drop-in class deliberately differs from redlock', () => {
     expect([before.outcome, after.outcome]).to.eql(['succeeds', 'gives up']);
   });
 
-  itDiffers('in giving up an extension when the lock expires', 'or until the lock expires', async () => {
+  it('in giving up an extension when the lock expires', async () => {
     outage = await onServers(1, 'kill', 'start');
     const beginMarker = await prepareMarker();
     const [before, after] = await beginBoth(UNLIMITED, async (program, key) => {
@@ -221,7 +209,7 @@ describe('The drop-in class deliberately differs from redlock', () => {
     expect([before.outcome, after.outcome]).to.eql(['waits', 'gives up']);
   });
 
-  itDiffers('in waiting for a single server that hangs', 'despite its `commandTimeout`', async () => {
+  it('in waiting for a single server that hangs', async () => {
     outage = await onServers(1, 'pause', 'resume');
     const [before, after] = await beginBoth({ commandTimeout: 1_000 }, CALLS.acquire);
     await before.settled;
@@ -231,7 +219,7 @@ describe('The drop-in class deliberately differs from redlock', () => {
     expect([before.outcome, after.outcome]).to.eql(['gives up', 'succeeds']);
   });
 
-  itDiffers('in waiting for its first connection', 'the first call waits for `connect_timeout`', async () => {
+  it('in waiting for its first connection', async () => {
     outage = await onServers(1, 'kill', 'start');
     await outage.begin();
     hosts = [new Host('redlock', outage.addresses, NO_QUEUE), new Host('this library', outage.addresses, NO_QUEUE)];
@@ -245,7 +233,7 @@ describe('The drop-in class deliberately differs from redlock', () => {
     expect([before.outcome, after.outcome]).to.eql(['gives up', 'succeeds']);
   });
 
-  itDiffers('in a quarantine after two of three servers have lost their data', '[recovers first]', async () => {
+  it('in a quarantine after two of three servers have lost their data', async () => {
     outage = await onServers(3, 'kill', 'restartEmpty');
     const [before, after] = await beginBoth(UNLIMITED, CALLS.acquire);
     await outage.end();

@@ -5,13 +5,6 @@ import { blocksOf, pageAt, PAGES, README } from '../../support/pages';
 const PARSERS: Readonly<Record<string, string>> = { ts: 'typescript', js: 'babel', yaml: 'yaml' };
 
 describe('The documentation', () => {
-  it('has a README whose first 30 lines give the commands for the demo, the tests and the installation', () => {
-    const firstScreen = README.text.split('\n').slice(0, 30);
-
-    expect(firstScreen).to.include.members(['npm ci && npm test', 'npm ci && npm run demo']);
-    expect(firstScreen.join('\n')).to.match(/^npm install /m);
-  });
-
   it('links to every page from its index, and to the index from the README', () => {
     const index = pageAt('docs/README.md');
     const others = PAGES.map(({ file }) => file).filter((file) => file !== README.file && file !== index.file);

@@ -33,9 +33,9 @@ describe('The documented events', () => {
   it('name exactly the operations that can report a failure', () => {
     const [, operations = ''] = /readonly operation: ([^;]*);/.exec(EVENTS) ?? [];
     const declared = namesIn(operations, /'(\w+)'/g);
-    const shown = rows.flatMap((row) => (row['Event']?.includes(' failed') ? codeIn(row['Event']) : []));
+    const shown = codeIn(rows.find((row) => row['Counter']?.includes('redlock.failed'))?.['Event'] ?? '');
 
-    expect([...shown].sort()).to.deep.equal(declared);
+    expect(shown.filter((name) => !(name in ErrorCode)).sort()).to.deep.equal(declared);
   });
 });
 

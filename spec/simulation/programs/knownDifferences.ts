@@ -5,7 +5,7 @@ import type { DropInCall, DropInProgram, Moment } from './dropInPrograms';
 export type Difference = Omit<Observation, 'outcome'> & { readonly theirs: string; readonly ours: string };
 
 interface KnownDifference {
-  /** The beginning of the row in `docs/migrating.md`. */
+  /** The subject of the row in `docs/migrating.md` that documents the difference. */
   readonly row: string;
   /** Whether the two runs may hold different locks afterwards, so that the rest of them cannot be compared. */
   readonly changesLocks: boolean;
@@ -27,7 +27,7 @@ export function findKnownDifference(difference: Difference, { moments }: DropInP
   return KNOWN_DIFFERENCES.find(({ explains }) => explains(difference, history));
 }
 
-export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
+const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
   {
     row: 'The `expiration` that `extend` returns',
     changesLocks: false,

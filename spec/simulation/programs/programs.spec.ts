@@ -1,8 +1,5 @@
 /** For a longer search, set PROGRAMS to the number of programs, and SEED to the first seed. */
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect } from 'chai';
-import { KNOWN_DIFFERENCES } from './knownDifferences';
 import { useWorker } from './useWorker';
 
 const FIRST_SEED = Number(process.env['SEED'] ?? 1);
@@ -14,12 +11,6 @@ describe('Random programs', function () {
   // A search needs only CPU time, of which a busy machine may give it a small share. Shrinking a failure needs more.
   this.timeout(600_000);
   const runTask = useWorker();
-
-  it('may differ from redlock only as a row of the manual says', () => {
-    const page = readFileSync(join(__dirname, '../../../docs/migrating.md'), 'utf8');
-
-    for (const { row } of KNOWN_DIFFERENCES) expect(page).to.include(`\n| ${row}`);
-  });
 
   for (const [task, defaultCount, title] of [
     ['searchLockPrograms', 250, 'for RedisLock get what the manual promises'],

@@ -6,7 +6,7 @@ import type { RedisServer } from '../../support/RedisServer';
 import { PATIENT_MS, until } from '../../support/until';
 import { clusterAt, HASH_TAGS, TTL_MS } from './Client';
 import { describeDisagreement } from './disagreement';
-import { PASSAGES } from './passages';
+import { LIMITS } from './documentedLimits';
 import type { Site } from './Site';
 import { describeRow } from './table';
 
@@ -62,7 +62,7 @@ describeRow('The nodes of a cluster return on new addresses, one at a time', {
     'while the first is down, with keys of another node': { hashTag: HASH_TAGS[1] },
     'while the first is down, with its keys': {
       hashTag: HASH_TAGS[0],
-      mayFail: PASSAGES.plainKey,
+      mayFail: LIMITS.plainKey,
       only: 'the drop-in class',
     },
     'when the first has returned': {},

@@ -6,7 +6,7 @@ import { rewriteGuardState } from '../../support/guardRecords';
 import type { RedisServer } from '../../support/RedisServer';
 import { PATIENT_MS, until } from '../../support/until';
 import { TTL_MS, type Client } from './Client';
-import { PASSAGES } from './passages';
+import { LIMITS } from './documentedLimits';
 import type { Site } from './Site';
 import { describeRow } from './table';
 import type { Candidate } from '../../../lib/master/Master';
@@ -44,7 +44,7 @@ const skipQuarantine = (master: RedisServer): Promise<void> =>
 
 describeRow('Two of three masters recover beside a large cache', {
   moments: {
-    'while the copies are held up': { mayFail: PASSAGES.noQuorum },
+    'while the copies are held up': { mayFail: LIMITS.noQuorum },
     afterwards: {},
     'while the third is down': {},
   },

@@ -1,5 +1,5 @@
 import { PATIENT_MS, until } from '../../support/until';
-import { PASSAGES } from './passages';
+import { LIMITS } from './documentedLimits';
 import { describeRow } from './table';
 
 for (const hasData of [true, false]) {
@@ -26,7 +26,7 @@ for (const hasData of [true, false]) {
 }
 
 describeRow('The only master restarts with its data', {
-  moments: { 'while it is down': { mayFail: PASSAGES.noQuorum }, afterwards: {} },
+  moments: { 'while it is down': { mayFail: LIMITS.noQuorum }, afterwards: {} },
   alsoWithAclFile: true,
   async setUp(site) {
     const [master] = await site.connectToMasters(1);

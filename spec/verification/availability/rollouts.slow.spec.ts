@@ -2,7 +2,7 @@
 
 import { ageHeartbeats, guardStateOf } from '../../support/guardRecords';
 import { hostAt, TTL_MS } from './Client';
-import { PASSAGES } from './passages';
+import { LIMITS } from './documentedLimits';
 import { describeRow } from './table';
 
 const MASTER_COUNTS = [1, 2, 3, 2, 1];
@@ -14,8 +14,8 @@ for (let step = 1; step < MASTER_COUNTS.length; step++) {
   describeRow(`A rollout changes the number of masters from ${from} to ${to}`, {
     moments: {
       'while old and new processes run': {
-        ...(from === 1 && { callerMayNotAdopt: PASSAGES.handOverInRollout }),
-        ...(to === 1 && { adoptedMayStayTaken: PASSAGES.handOverOnTheWayBack }),
+        ...(from === 1 && { callerMayNotAdopt: LIMITS.handOverInRollout }),
+        ...(to === 1 && { adoptedMayStayTaken: LIMITS.handOverOnTheWayBack }),
       },
     },
     alsoWithAclFile: to > from,

@@ -3,7 +3,7 @@
  * needless one. The same goes for a delay or a lost lease. The spec files of this folder are the rows, and `calls.ts` has the columns.
  *
  * A row makes its event happen once, and names the moments at which all calls are checked. Each call at each moment is a cell, and
- * is reported as one test. A cell must succeed unless its moment names a passage of the manual that allows it to fail.
+ * is reported as one test. A cell must succeed unless its moment names a documented limit that allows it to fail.
  */
 
 import { expect } from 'chai';
@@ -11,19 +11,19 @@ import { ExecutionError } from '../../../lib';
 import { gate } from '../../support/gate';
 import { PATIENT_MS } from '../../support/until';
 import { CALLS, type CallName, type Cell } from './calls';
-import { PASSAGES, type Passage } from './passages';
+import { LIMITS, type DocumentedLimit } from './documentedLimits';
 import { WITH_ACL_FILE, WITHOUT_USERS, type Setup } from './setups';
 import { Site } from './Site';
 
 export interface Moment {
   /** Allows requests to fail for lack of a quorum. Even then, a free lock must not be reported as busy. */
-  readonly mayFail?: Passage;
+  readonly mayFail?: DocumentedLimit;
   /** Limits `mayFail` to the acquires and extensions of one kind of call. */
   readonly only?: CallName;
   /** Allows the caller to fail to adopt a lock. The holder's client then adopts it instead. */
-  readonly callerMayNotAdopt?: Passage;
+  readonly callerMayNotAdopt?: DocumentedLimit;
   /** Allows a lock that the caller has adopted and released to stay taken for the holder. It must be free for the caller. */
-  readonly adoptedMayStayTaken?: Passage;
+  readonly adoptedMayStayTaken?: DocumentedLimit;
   /** Puts all keys of the moment into one slot of a cluster. */
   readonly hashTag?: string;
   /** Whether the masters are changing faster than a client can know, so that `isReady()` may lag behind. */
@@ -58,7 +58,7 @@ export const MASTER_COUNTS = [
   [3, 'three masters'],
 ] as const;
 
-const excuseOf = ({ mayFail, only }: Moment, call: CallName): Passage | undefined =>
+const excuseOf = ({ mayFail, only }: Moment, call: CallName): DocumentedLimit | undefined =>
   only === undefined || only === call ? mayFail : undefined;
 
 /** The message of an `ExecutionError` is always the same, and its reasons are in the votes. */
@@ -133,9 +133,9 @@ async function runRow<Name extends string>(row: Row<Name>, site: Site, cells: Ma
 }
 
 function titleOf(moment: Moment, call: CallName): string {
-  const cite = ({ file, quote }: Passage): string => `(${file}: "${quote}")`;
+  const cite = ({ file, summary }: DocumentedLimit): string => `(${file}: ${summary})`;
   const excuse = excuseOf(moment, call);
-  if (call === 'isReady()') return `${call} ${moment.isChanging ? `may lag ${cite(PASSAGES.unnoticed)}` : 'is right'}`;
+  if (call === 'isReady()') return `${call} ${moment.isChanging ? `may lag ${cite(LIMITS.unnoticed)}` : 'is right'}`;
   if (call === 'a hand-over' && moment.callerMayNotAdopt !== undefined) {
     return `${call} works among processes with the same masters ${cite(moment.callerMayNotAdopt)}`;
   }

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { nextTick } from '../../support/fakeTimers';
 import { PATIENT_MS, until } from '../../support/until';
 import { hostAt } from './Client';
-import { PASSAGES } from './passages';
+import { LIMITS } from './documentedLimits';
 import { redisCli } from '../../support/redisCli';
 import { IDLE_MS, NODE_TIMEOUT_MS } from './Site';
 import { CHANGING, describeRow, MASTER_COUNTS } from './table';
@@ -15,7 +15,7 @@ const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout
 for (const [count, masters] of MASTER_COUNTS) {
   for (const isIdle of [true, false]) {
     describeRow(`A stall of ${masters} outlasts node_timeout while the clients are ${isIdle ? 'idle' : 'busy'}`, {
-      moments: { meanwhile: isIdle ? CHANGING : { ...CHANGING, mayFail: PASSAGES.lateReply }, afterwards: {} },
+      moments: { meanwhile: isIdle ? CHANGING : { ...CHANGING, mayFail: LIMITS.lateReply }, afterwards: {} },
       async setUp(site) {
         const servers = await site.startServers(count);
         const clock = site.useTimeouts();
