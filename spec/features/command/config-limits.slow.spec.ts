@@ -14,8 +14,7 @@ function run(program: string): string {
   return stdout + stderr;
 }
 
-describe('The cost of redlock --config', function () {
-  this.timeout(60_000);
+describe('The cost of redlock --config', () => {
   let folder: string;
   const write = (name: string, text: string): string => {
     writeFileSync(join(folder, name), text);

@@ -99,8 +99,7 @@ describe('A lock on memory://', () => {
     });
   }
 
-  describe('in a separate process', function () {
-    this.timeout(60_000);
+  describe('in a separate process', () => {
     const run = (env: NodeJS.ProcessEnv): Promise<{ readonly stdout: string; readonly stderr: string }> =>
       promisify(execFile)(process.execPath, [bundle(join(__dirname, 'fixtures/leaveOpen.ts'))], { env });
 

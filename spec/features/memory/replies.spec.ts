@@ -61,8 +61,7 @@ function comparable(script: Script, reply: unknown): unknown {
   ];
 }
 
-describe('The memory:// server', function () {
-  this.timeout(60_000);
+describe('The memory:// server', () => {
   let server: RedisServer;
   let real: MasterConnection;
   let subscriber: MasterConnection;

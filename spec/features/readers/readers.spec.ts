@@ -10,8 +10,7 @@ const SHARED = { shared: true, timeout: TTL_MS } as const;
 const EXCLUSIVE = { timeout: TTL_MS } as const;
 
 for (const size of [1, 3]) {
-  describe(`Readers and writers on ${size} masters`, function () {
-    this.timeout(60_000);
+  describe(`Readers and writers on ${size} masters`, () => {
     const masters = useMasters(size);
     const locks = useLocks(TTL_MS);
     const open = locks.opener(masters);

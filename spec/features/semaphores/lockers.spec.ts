@@ -7,8 +7,7 @@ import { useWording } from '../../support/wording';
 const expectWording = useWording(__filename);
 const TTL_MS = 30_000;
 
-describe('Semaphores and read-write locks', function () {
-  this.timeout(60_000);
+describe('Semaphores and read-write locks', () => {
   const masters = useMasters(3);
   const locks = useLocks(TTL_MS);
   const create = locks.creator(masters);

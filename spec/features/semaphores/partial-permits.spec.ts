@@ -7,8 +7,7 @@ const TTL_MS = 60_000;
 const WAIT_MS = 2_000;
 const RETRY_MS = 500;
 
-describe('A full semaphore whose two permits are each missing on a different master', function () {
-  this.timeout(60_000);
+describe('A full semaphore whose two permits are each missing on a different master', () => {
   const masters = useMasters(3);
   const proxies = useProxies(masters);
   const locks = useLocks();

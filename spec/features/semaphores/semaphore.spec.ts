@@ -8,8 +8,7 @@ const CLIENTS = 8;
 const ROUNDS = 20;
 
 for (const size of [1, 3, 5]) {
-  describe(`A semaphore on ${size} masters`, function () {
-    this.timeout(60_000);
+  describe(`A semaphore on ${size} masters`, () => {
     const masters = useMasters(size);
     const locks = useLocks();
     const open = locks.opener(masters);

@@ -56,8 +56,7 @@ describe("The auditor's map", () => {
     expectAllKnown(paths, (path) => existsSync(join(ROOT, path)));
   });
 
-  it('names only functions that exist', function () {
-    this.timeout(60_000);
+  it('names only functions that exist', () => {
     const functions = new Set(functionsOfLibrary());
     const named = code.filter((text) => !text.includes('/'));
 
