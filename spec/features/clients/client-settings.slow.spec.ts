@@ -6,12 +6,12 @@ import type { createSentinel } from 'redis';
 import { createClient } from 'redis';
 import { RedisLock } from '../../../lib';
 import { parseConfig } from '../../../lib/config/LockConfig';
-import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { RedisCluster } from '../../support/cluster/RedisCluster';
 import { freePort } from '../../support/freePort';
 import { GENEROUS_TIMEOUTS, thrownBy } from '../../support/locks';
 import { RedisServer } from '../../support/RedisServer';
 import { SentinelServer } from '../../support/SentinelServer';
+import { resolveMasters } from '../../support/resolveMasters';
 
 /** Loads a package without its types, because the declarations of different versions conflict. */
 // eslint-disable-next-line @typescript-eslint/no-require-imports

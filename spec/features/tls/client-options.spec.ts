@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
 import { parseConfig } from '../../../lib/config/LockConfig';
-import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { PASS_THE_CLIENT } from '../../../lib/contract/configErrors';
 import { freePort } from '../../support/freePort';
 import { collectWarnings, thrownBy, useLocks } from '../../support/locks';
 import { RedisServer } from '../../support/RedisServer';
 import { until } from '../../support/until';
+import { resolveMasters } from '../../support/resolveMasters';
 
 const pathOf = (file: string): string => join(__dirname, '../../support/certificates', file);
 const read = (file: string): Buffer => readFileSync(pathOf(file));

@@ -3,9 +3,9 @@ import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { parseCommandLine } from '../../../lib/cli/commandLine';
 import { parseConfig } from '../../../lib/config/LockConfig';
-import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { parseFile } from './parseFile';
 import { configErrorOf } from '../../support/configErrorOf';
+import { resolveMasters } from '../../support/resolveMasters';
 
 describe('The error for a bad configuration', () => {
   const upstash = { exec: () => {}, client: { baseUrl: 'https://example.invalid' } };

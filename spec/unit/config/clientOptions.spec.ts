@@ -7,10 +7,10 @@ import type { RedisClientOptions, RedisClusterOptions, RedisSentinelOptions } fr
 import { DropInOptions } from '../../../lib/compat/dropInOptions';
 import { type LockConfig, parseConfig } from '../../../lib/config/LockConfig';
 import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
-import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { PASS_THE_CLIENT } from '../../../lib/contract/configErrors';
 import { ConfigParams } from '../../../lib/contract/ConfigParams';
 import { configErrorOf } from '../../support/configErrorOf';
+import { resolveMasters } from '../../support/resolveMasters';
 import { parseFile } from './parseFile';
 
 type Settings = Readonly<Record<string, unknown>>;

@@ -1,12 +1,12 @@
 import { expect } from 'chai';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { formatHostAndPort, labelOf, type MasterEndpoint } from '../../../lib/config/MasterEndpoint';
-import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { ConfigParams, type ConfigSource } from '../../../lib/contract/ConfigParams';
 import { Descriptor } from '../../../lib/contract/Descriptor';
 import { References } from '../../../lib/contract/References';
 import { configMessageOf } from '../../support/configErrorOf';
 import { useWording } from '../../support/wording';
+import { resolveMasters } from '../../support/resolveMasters';
 
 const expectWording = useWording(__filename);
 

@@ -2,10 +2,10 @@ import { expect } from 'chai';
 import { CONNECTION_KEYS } from '../../../lib/config/ConnectionConfig';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import { type MasterEndpoint, Secret } from '../../../lib/config/MasterEndpoint';
-import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { ConfigParams, type ConfigSource } from '../../../lib/contract/ConfigParams';
 import { configErrorOf } from '../../support/configErrorOf';
 import { useWording } from '../../support/wording';
+import { resolveMasters } from '../../support/resolveMasters';
 
 const expectWording = useWording(__filename);
 const mastersOf = (source: ConfigSource): Promise<readonly MasterEndpoint[]> =>

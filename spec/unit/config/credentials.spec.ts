@@ -1,12 +1,12 @@
 import { expect } from 'chai';
 import { parseConfig } from '../../../lib/config/LockConfig';
-import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { ConfigParams, type ConfigSource } from '../../../lib/contract/ConfigParams';
 import { type ContextLike, type IContext, Context } from '../../../lib/contract/Context';
 import { Descriptor } from '../../../lib/contract/Descriptor';
 import { type IReferences, References } from '../../../lib/contract/References';
 import { configMessageOf } from '../../support/configErrorOf';
 import { useWording } from '../../support/wording';
+import { resolveMasters } from '../../support/resolveMasters';
 
 const expectWording = useWording(__filename);
 

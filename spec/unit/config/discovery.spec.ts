@@ -1,13 +1,13 @@
 import { expect } from 'chai';
 import { parseConfig } from '../../../lib/config/LockConfig';
 import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
-import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { ConfigParams, type ConfigSource } from '../../../lib/contract/ConfigParams';
 import type { IContext } from '../../../lib/contract/Context';
 import { Descriptor } from '../../../lib/contract/Descriptor';
 import { References } from '../../../lib/contract/References';
 import { configErrorOf, configMessageOf } from '../../support/configErrorOf';
 import { useWording } from '../../support/wording';
+import { resolveMasters } from '../../support/resolveMasters';
 
 const expectWording = useWording(__filename);
 

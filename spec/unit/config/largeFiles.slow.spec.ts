@@ -1,8 +1,8 @@
 /** Files below the size limit that a search in quadratic time would take seconds or minutes to get through. */
 import { expect } from 'chai';
 import { parseConfig } from '../../../lib/config/LockConfig';
-import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { configErrorOf } from '../../support/configErrorOf';
+import { resolveMasters } from '../../support/resolveMasters';
 import { parseFile } from './parseFile';
 
 const numbered = (count: number, prefix: string): string[] =>

@@ -1,8 +1,8 @@
 import { expect } from 'chai';
 import { parseConfig } from '../../../lib/config/LockConfig';
-import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { configMessageOf } from '../../support/configErrorOf';
 import { useWording } from '../../support/wording';
+import { resolveMasters } from '../../support/resolveMasters';
 
 const expectWording = useWording(__filename);
 const open = async (source: object): Promise<readonly string[]> => {

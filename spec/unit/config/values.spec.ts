@@ -1,11 +1,11 @@
 import { expect } from 'chai';
 import { parseConfig } from '../../../lib/config/LockConfig';
-import { resolveMasters } from '../../../lib/config/resolveMasters';
 import { ConfigParams } from '../../../lib/contract/ConfigParams';
 import { Descriptor } from '../../../lib/contract/Descriptor';
 import { References } from '../../../lib/contract/References';
 import { configErrorOf, configMessageOf } from '../../support/configErrorOf';
 import { useWording } from '../../support/wording';
+import { resolveMasters } from '../../support/resolveMasters';
 
 const expectWording = useWording(__filename);
 const passwordOf = (): string => 'hunter2';

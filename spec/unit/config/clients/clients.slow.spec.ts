@@ -5,8 +5,8 @@ import { Redis } from 'ioredis';
 import RedisMock from 'ioredis-mock';
 import { parseConfig } from '../../../../lib/config/LockConfig';
 import type { MasterEndpoint } from '../../../../lib/config/MasterEndpoint';
-import { resolveMasters } from '../../../../lib/config/resolveMasters';
 import { configErrorOf } from '../../../support/configErrorOf';
+import { resolveMasters } from '../../../support/resolveMasters';
 
 /** Loads a package without its types, because the declarations of different versions conflict. */
 const load = (name: string): Record<string, (...args: unknown[]) => object> =>

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
 import { parseConfig } from '../../../../lib/config/LockConfig';
 import { formatHostAndPort, type MasterEndpoint } from '../../../../lib/config/MasterEndpoint';
-import { resolveMasters } from '../../../../lib/config/resolveMasters';
 import { HostileMaster } from '../../../support/HostileMaster';
 import { configErrorOf } from '../../../support/configErrorOf';
+import { resolveMasters } from '../../../support/resolveMasters';
 
 interface Connecting {
   connect(): Promise<unknown>;

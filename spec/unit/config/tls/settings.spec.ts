@@ -11,9 +11,9 @@ import { parseConfig } from '../../../../lib/config/LockConfig';
 import { ConfigParams } from '../../../../lib/contract/ConfigParams';
 import { Descriptor } from '../../../../lib/contract/Descriptor';
 import { References } from '../../../../lib/contract/References';
-import { resolveMasters } from '../../../../lib/config/resolveMasters';
 import { configErrorOf, configMessageOf } from '../../../support/configErrorOf';
 import { useWording } from '../../../support/wording';
+import { resolveMasters } from '../../../support/resolveMasters';
 
 const expectWording = useWording(__filename);
 const pem = (what: string, body = 'AAAA'): string => `-----BEGIN ${what}-----\n${body}\n-----END ${what}-----\n`;

@@ -3,8 +3,8 @@ import { expect } from 'chai';
 import fc from 'fast-check';
 import { parseConfig } from '../../../../lib/config/LockConfig';
 import type { MasterEndpoint } from '../../../../lib/config/MasterEndpoint';
-import { resolveMasters } from '../../../../lib/config/resolveMasters';
 import { configErrorOf } from '../../../support/configErrorOf';
+import { resolveMasters } from '../../../support/resolveMasters';
 
 const endpointsOf = async (config: unknown): Promise<readonly MasterEndpoint[]> =>
   resolveMasters(null, parseConfig(config), null);
