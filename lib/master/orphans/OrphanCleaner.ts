@@ -1,7 +1,8 @@
 /** Deletes the orphaned locks of one master: before the master becomes ready, and with backoff while it is ready. */
 
 import { Backoff } from '../../runtime/Backoff';
-import { idleClockMs, SlowStart } from '../../runtime/SlowStart';
+import { idleClockMs } from '../../runtime/loadClocks';
+import { SlowStart } from '../../runtime/SlowStart';
 import { Timer } from '../../runtime/Timer';
 import type { ServerConnection } from '../ServerConnection';
 import { concernsOneKey, handlingOf, isKeySpecific, type MasterError, notAdmittedError } from '../../protocol/errors';

@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { createSandbox, type SinonFakeTimers, useFakeTimers } from 'sinon';
-import { idleClockMs, SlowStart } from '../../../lib/runtime/SlowStart';
+import { idleClockMs } from '../../../lib/runtime/loadClocks';
+import { SlowStart } from '../../../lib/runtime/SlowStart';
 
 describe('SlowStart', () => {
   let clock: SinonFakeTimers;
