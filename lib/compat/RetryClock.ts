@@ -4,7 +4,7 @@
  * because a timer for each would again make the work grow with their number.
  */
 import type { Health, RetryOptions } from '../api/addOns';
-import { busyClockMs } from '../runtime/SlowStart';
+import { busyClockMs } from '../runtime/loadClocks';
 import { WakeableTimer } from '../runtime/WakeableTimer';
 
 /**
