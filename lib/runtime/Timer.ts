@@ -8,7 +8,7 @@
  */
 
 import { runDetached } from './detached';
-import { timerGeneration } from './fakeTimers';
+import { isImmediateReal, timerGeneration } from './fakeTimers';
 import { TimerOrigin } from './lostTimers';
 
 /** The longest delay that `setTimeout` supports. Node fires a timer with a longer delay after 1 ms. */
@@ -124,7 +124,8 @@ export function stallSafeTimer(ms: number, onDue: () => void, options?: TimerOpt
 }
 
 /**
- * Calls back once the event loop has read the sockets.
+ * Calls back once the event loop has read the sockets. On Node.js, that takes one immediate. Bun runs a timer's
+ * immediates before it polls, and Deno polls only in every 61st turn while it has other work.
  *
  * @returns a function that cancels the call
  */
@@ -134,8 +135,13 @@ export function afterPendingIo(callback: () => void): () => void {
   let isCancelled = false;
   // Browser-like test environments have no setImmediate.
   const schedule: (run: () => void) => unknown = 'setImmediate' in globalThis ? setImmediate : setTimeout;
-  schedule(() => {
-    if (!isCancelled) callback();
+  const turnsPerPoll = 'Deno' in globalThis ? 64 : 'Bun' in globalThis ? 2 : 1;
+  // Fake immediates read no socket, and a test would have to advance its clock for each of them.
+  let turnsLeft = isImmediateReal() ? turnsPerPoll : 1;
+  schedule(function onTurn() {
+    if (isCancelled) return;
+    if ((turnsLeft -= 1) > 0) schedule(onTurn);
+    else callback();
   });
   return () => {
     isCancelled = true;

@@ -83,6 +83,22 @@ async function checkTimeout(key) {
   await mine.releaseLock(null, key);
 }
 
+/**
+ * After a stall, the replies are waiting in the sockets and their timeouts are overdue. Each runtime needs another
+ * number of turns to read its sockets, and if the library waited too few, it would report healthy masters as down.
+ */
+async function checkOwnStall(key) {
+  // Where in its cycle of turns a runtime stalls is a matter of chance, so one stall might pass.
+  for (const id of [1, 2, 3]) {
+    await mine.mutex(key, { timeout: SOON_MS }).withLock(() => sleep(100));
+    const call = mine.mutex(`${key}/${id}`).tryAcquire();
+    // These ticks write the request, but read no socket.
+    for (let tick = 0; tick < 5; tick += 1) await new Promise((resolve) => process.nextTick(resolve));
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1.2 * options.node_timeout);
+    assert.equal((await (await call)?.release())?.kind, 'released');
+  }
+}
+
 async function checkRenewal(keys) {
   const lease = await mine.acquireLease(null, keys, LEASE_MS, { autoRenew: true });
   await sleep(2.5 * LEASE_MS);
@@ -157,6 +173,7 @@ async function main() {
   await step('exclude', () => checkExclusion('contract/turns'));
   await step('wake', () => checkWakeUp('contract/wake'));
   await step('time out', () => checkTimeout('contract/timeout'));
+  await step('stall with a command in flight', () => checkOwnStall('contract/stall'));
   await step('renew', () => checkRenewal(['contract/a', 'contract/b']));
   await step('fence', () => checkFencing('contract/fenced'));
   await step('hand over', () => checkHandOver('contract/handed'));
