@@ -11,5 +11,9 @@ export function idleClockMs(): number {
   return (performance as Partial<typeof performance>).nodeTiming?.idleTime ?? performance.now();
 }
 
-/** A clock that runs only while this process is busy. It does not advance where the idle time is unknown. */
-export const busyClockMs = (): number => performance.now() - idleClockMs();
+/**
+ * A clock that runs while this process may be busy. Bun and Deno do not report their idle time, so there it always
+ * runs. CPU time is no substitute: it leaves out the waits for a CPU quota, so a batch with a low one would time out.
+ */
+export const busyClockMs = (): number =>
+  performance.now() - ('Bun' in globalThis || 'Deno' in globalThis ? 0 : idleClockMs());
