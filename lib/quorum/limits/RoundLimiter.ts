@@ -26,11 +26,15 @@ const NEARBY_ROUND_TRIP_MS = 50;
 
 const CAPACITY_REFRESH_INTERVAL_MS = 100;
 
+/** After this many rounds have overtaken the acquires, one gets a turn. Endless extensions would starve them. */
+const MAX_OVERTAKING_ROUNDS = 256;
+
 /** A counting semaphore with two queues. Callers try {@link tryEnter} first, and wait in a queue if that fails. */
 export class RoundLimiter {
   readonly #inFlight = new InFlight();
   #capacity = 0;
   #capacityComputedMs = -Infinity;
+  #overtakingRounds = 0;
   /**
    * For rounds on locks that are already held, which are served first: a delayed renewal could lose its lock, and other
    * clients are waiting for what a release frees. The wait needs no deadline, because every round ends in bounded time.
@@ -71,9 +75,16 @@ export class RoundLimiter {
   /** Ends a round, and passes the free capacity to waiting callers. */
   leave(): void {
     this.#inFlight.end();
-    while (!this.#isFull() && (this.priorityQueue.next() || this.acquireQueue.next())) {
-      this.#inFlight.begin();
+    while (!this.#isFull() && this.#wakeNext()) this.#inFlight.begin();
+  }
+
+  #wakeNext(): boolean {
+    if (this.#overtakingRounds < MAX_OVERTAKING_ROUNDS && this.priorityQueue.next()) {
+      if (!this.acquireQueue.isEmpty) this.#overtakingRounds += 1;
+      return true;
     }
+    this.#overtakingRounds = 0;
+    return this.acquireQueue.next() || this.priorityQueue.next();
   }
 
   /**
@@ -93,7 +104,7 @@ export class RoundLimiter {
   }
 }
 
-/** Runs a round for a lock that is already held, as soon as there is capacity, and ahead of any waiting acquire. */
+/** Runs a round for a lock that is already held, as soon as there is capacity, and ahead of waiting acquires. */
 export async function withRoundCapacity<T>(roundLimiter: RoundLimiter, runRound: () => Promise<T>): Promise<T> {
   if (!roundLimiter.tryEnter()) await roundLimiter.priorityQueue.wait();
   try {

@@ -56,6 +56,38 @@ describe('RoundLimiter', () => {
     expect(seen).to.deep.equal(['release', 'first acquire', 'second acquire']);
   });
 
+  it('admits one waiting acquire after every 256 extensions that have overtaken it', async () => {
+    const roundLimiter = new RoundLimiter(1);
+    roundLimiter.tryEnter();
+    let extensions = 0;
+    for (let index = 0; index < 1_000; index += 1) void roundLimiter.priorityQueue.wait().then(() => (extensions += 1));
+    const endRounds = async (count: number): Promise<void> => {
+      for (let index = 0; index < count; index += 1) {
+        roundLimiter.leave();
+        await new Promise(setImmediate);
+      }
+    };
+    await endRounds(300);
+    const acquires = [1, 2].map(() => roundLimiter.acquireQueue.wait().then(() => extensions));
+    await endRounds(702);
+
+    expect(await Promise.all(acquires)).to.eql([300 + 256, 300 + 512]);
+    expect(extensions).to.equal(1_000);
+  });
+
+  it('gives the turn of an acquire that has been cancelled to the next extension', async () => {
+    const roundLimiter = new RoundLimiter(1);
+    roundLimiter.tryEnter();
+    const controller = new AbortController();
+    const acquire = roundLimiter.acquireQueue.wait(Infinity, controller.signal);
+    for (let index = 0; index <= 256; index += 1) void roundLimiter.priorityQueue.wait();
+    for (let index = 0; index < 256; index += 1) roundLimiter.leave();
+    controller.abort();
+    roundLimiter.leave();
+
+    expect([await acquire, roundLimiter.priorityQueue.isEmpty]).to.eql([false, true]);
+  });
+
   it('passes on unused capacity in the next tick, and frees it at once if nobody is waiting', async () => {
     const roundLimiter = new RoundLimiter(1);
     roundLimiter.tryEnter();
