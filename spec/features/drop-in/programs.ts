@@ -111,6 +111,23 @@ export const PROGRAMS: Readonly<Record<string, readonly [seen: unknown, program:
     },
   ],
 
+  'rebuilds a lock whose stored value is gone': [
+    [...new Array<unknown>(8).fill(NO_QUORUM), 2],
+    async ({ default: Redlock, Lock }, redis) => {
+      const redlock = new Redlock([redis], SOON);
+      await redlock.acquire(['a'], LONG, PATIENT);
+      await redis.set('b', 'null', 'PX', LONG);
+      const outcomes: unknown[] = [];
+      for (const key of ['a', 'b']) {
+        for (const value of [null, undefined]) {
+          const rebuild = (): InstanceType<typeof Lock> => new Lock(redlock, [key], value as never, [], Infinity);
+          outcomes.push(await outcome(() => rebuild().extend(LONG)), await outcome(() => rebuild().release()));
+        }
+      }
+      return [...outcomes, await redis.exists('a', 'b')];
+    },
+  ],
+
   'repeats a step of a workflow, which knows only the value of its lock': [
     ['done', 'done', 'done', NO_QUORUM],
     async ({ default: Redlock, Lock }, redis) => {
