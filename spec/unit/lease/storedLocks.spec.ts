@@ -52,6 +52,17 @@ describe('The lock of a lease on the masters', () => {
     expect(holders()).to.eql([false, false, false]);
   });
 
+  it('stays for a keepFor that counts from the release, and not from the acquire', async () => {
+    const lease = await hold();
+    await masters.advance(0.4 * GUARD_MS);
+    await masters.run(lease.release({ keepFor: 0.8 * GUARD_MS }));
+    await masters.advance(0.7 * GUARD_MS);
+    expect(holders()).to.eql([true, true, true]);
+
+    await masters.advance(0.2 * GUARD_MS);
+    expect(holders()).to.eql([false, false, false]);
+  });
+
   it('stays for all of keepFor, although a master has not confirmed that', async () => {
     const lease = await hold();
     c.crash();

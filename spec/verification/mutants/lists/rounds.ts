@@ -59,6 +59,14 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     title: 'is not deleted as an orphan while it is held',
   },
   {
+    bug: 'keepFor counts from the acquire',
+    file: 'lib/lease/QuorumLease.ts',
+    text: 'this.#retain(state, keepForMs)',
+    replacement: 'this.#retain(state, Math.max(10, Math.round(keepForMs - this.#stopwatch.elapsedMs())))',
+    spec: 'spec/unit/lease/storedLocks.spec.ts',
+    title: 'counts from the release',
+  },
+  {
     bug: 'keepFor leaves the rest of a lost lock behind',
     file: 'lib/lease/LeaseRounds.ts',
     text: "if (retained.kind === 'lost') this.#releaseLeftovers(quorumLock);",
