@@ -5,7 +5,7 @@
  */
 import { types } from 'node:util';
 import { letterDistance } from '../../config/Section';
-import { isInherited } from '../../config/warnings/inheritedSettings';
+import { findInherited } from '../../config/warnings/inheritedSettings';
 import { type ContextLike, plainObjectKeys } from '../../contract/Context';
 import { sharedSymbol } from '../../contract/copies';
 import { printable } from '../../contract/printable';
@@ -63,7 +63,7 @@ export function warnOfDroppedOptions(lock: WarningSink, given: object, copy: obj
   if (isPlainObject(given)) return;
   for (const name of OPTION_NAMES[call]) {
     // A mutex reads `reentrant` from the original.
-    if (name === 'reentrant' || !isInherited(given, name) || name in copy) continue;
+    if (name === 'reentrant' || !findInherited(given, name) || name in copy) continue;
     lock[WARN]?.(
       `${call}() ignores the option ${name} because it is inherited, or is a getter of a class. To apply it, pass it ` +
         `in a plain object to each call that acquires the lock${name === 'places' ? `. ${STOP_FIRST}` : ''}`,

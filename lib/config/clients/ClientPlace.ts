@@ -52,11 +52,8 @@ export class ClientPlace implements PlaceCheck {
 
   describeDifference(endpoint: MasterEndpoint): string | null {
     try {
-      return (
-        this.describeSharedSocket(endpoint.address) ??
-        this.#describeLateSelect(endpoint) ??
-        this.#describeQuery(endpoint)
-      );
+      const { address } = endpoint;
+      return this.describeSharedSocket(address) ?? this.#describeLateSelect(endpoint) ?? this.#describeQuery(endpoint);
     } catch {
       // A proxy may throw once the application has disposed of its client. The lock has its own connection.
       return null;

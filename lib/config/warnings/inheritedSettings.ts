@@ -35,19 +35,18 @@ export function inheritedSettingWarnings(
   const isSeen = (key: string): boolean =>
     (key !== 'options' || options === null) && given.keys().some((seen) => `${seen}.`.startsWith(`${key}.`));
   return [...keys]
-    .filter((key) => (isInherited(settings, key) || isInherited({ options }, key)) && !isSeen(key))
+    .filter((key) => (findInherited(settings, key) || findInherited({ options }, key)) && !isSeen(key))
     .map((key) => `${printable(key)} is ignored because it is inherited, or is a getter of a class. ${ADVICE}`);
 }
 
 /** The names of the options that `{ ...options }` lacks. */
 export const inheritedOptionNames = (options: object): readonly string[] =>
-  [...KNOWN_OPTIONS, 'keyPrefix'].filter((name) => isInherited(options, name));
+  [...KNOWN_OPTIONS, 'keyPrefix'].filter((name) => findInherited(options, name));
 
 /** The settings for which a connection uses a default. A missing host or password causes an error of its own. */
 function unsetKeysOf({ section, endpoint, tls, client }: ConnectionConfig, settings: object): readonly string[] {
   if (client !== undefined) return [];
-  // Beside a URI, getters usually just return its parts. But a value that asks for TLS contradicts a plain URI, and
-  // the password would be sent unencrypted.
+  // Beside a URI, getters usually just return its parts. But a value that asks for TLS contradicts a plain URI.
   const hasUri = section.has('uri') || section.has('url');
   const mayWantTls = (name: string): boolean =>
     !hasUri || (endpoint?.target.kind !== 'memory' && isTurnedOn(findInherited(settings, section.fullKey(name))));
@@ -64,10 +63,8 @@ function isTurnedOn(property: PropertyDescriptor | null): boolean {
   return typeof value === 'string' ? !isDisabled(value) : Boolean(value);
 }
 
-/** Whether a dotted key leads to a getter or a value that is not an own enumerable property. Methods do not count. */
-export const isInherited = (object: unknown, key: string): boolean => findInherited(object, key) !== null;
-
-function findInherited(object: unknown, key: string): PropertyDescriptor | null {
+/** Finds the getter or value under a dotted key, unless it is an own enumerable property or a method. */
+export function findInherited(object: unknown, key: string): PropertyDescriptor | null {
   const property = findProperty(object, key);
   if (property?.enumerable === false) return typeof property.value === 'function' ? null : property;
   const [name = '', ...rest] = key.split('.');
