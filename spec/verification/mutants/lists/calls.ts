@@ -183,9 +183,9 @@ export const CALL_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'the throttle trusts the idle time of Bun',
-    file: 'lib/runtime/SlowStart.ts',
-    text: "'Bun' in globalThis",
-    replacement: 'false',
+    file: 'lib/runtime/loadClocks.ts',
+    text: "if ('Bun' in globalThis)",
+    replacement: 'if (false)',
     spec: 'spec/unit/runtime/SlowStart.spec.ts',
     title: 'on Bun',
   },
