@@ -5,8 +5,7 @@
 import { printable } from '../../contract/printable';
 import { STOP_FIRST } from '../../contract/remedies';
 import { formatHostAndPort, type MasterEndpoint, type PlaceCheck } from '../MasterEndpoint';
-import { DEFAULT_PORT } from '../uri/redisUri';
-import { DATABASE_ONLY_IN_QUERY } from '../warnings/warnings';
+import { DATABASE_ONLY_IN_QUERY, DEFAULT_PORT } from '../uri/redisUri';
 import { type ClientSettings, toAddress, trackedDatabase } from './clientSettings';
 
 type SocketAddress = Pick<ClientSettings, 'host' | 'port' | 'path'>;

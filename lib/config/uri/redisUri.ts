@@ -35,6 +35,9 @@ const CLUSTER_URI_PATTERN = /^(?:redis|valkey)s?-cluster:\/\//i;
 const SENTINEL_URI_PATTERN = /^(?:redis|valkey)s?\+sentinel:\/\//i;
 const TLS_SCHEME_PATTERN = /^(?:redis|valkey)s/i;
 
+/** Matches a valid URI that has the parameter `db` and no path, and captures the number. */
+export const DATABASE_ONLY_IN_QUERY = /^\w+:\/\/[^/?]*\/?\?(?:.*&)?db=(\d*)/;
+
 const USER_INFO = /(?:([^:/?#@\s]*)(?::([^/?#@\s]*))?@)?/.source;
 /** White space may follow a comma between hosts. */
 const HOSTS = /((?:[^/?#@\s]|(?<=,)\s)+)/.source;

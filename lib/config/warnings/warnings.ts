@@ -8,6 +8,7 @@ import type { ConnectionConfig } from '../ConnectionConfig';
 import { SAFETY_DEFAULTS } from '../LockOptions';
 import { labelOf, type MasterEndpoint } from '../MasterEndpoint';
 import type { Section } from '../Section';
+import { DATABASE_ONLY_IN_QUERY } from '../uri/redisUri';
 
 /** Returns a warning for each whole connection or credential that has no effect. */
 export function ignoredSectionWarnings(
@@ -46,9 +47,6 @@ export function emptySectionWarnings(settings: ConfigSource, connections: readon
         `Remove the setting, or set a single value. A new key_prefix, db or port moves the locks. ${STOP_FIRST}`,
     );
 }
-
-/** Matches a valid URI that has the parameter `db` and no path, and captures the number. */
-export const DATABASE_ONLY_IN_QUERY = /^\w+:\/\/[^/?]*\/?\?(?:.*&)?db=(\d*)/;
 
 /**
  * Warns of `?db=`, which `ioredis` applies and `redis` ignores. Two processes that share the URI would both get a lock
