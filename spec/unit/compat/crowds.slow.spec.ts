@@ -86,6 +86,13 @@ describe('Many calls of the drop-in class for one key', () => {
     expect(longestMsIn(endings)).to.be.below(3_200);
   });
 
+  it('give up in time on a runtime that does not report its idle time', async () => {
+    const host = await startHost();
+    sandbox.define(globalThis, 'Deno', {});
+
+    expect(longestMsIn(await burst(100, host, (lock) => sleep(100).then(() => lock.release())))).to.be.below(3_200);
+  });
+
   it('give up in time if the attempts alone keep the line busy', async () => {
     const endings = await burst(600, await startHost());
 
