@@ -26,8 +26,7 @@ const GROUPS: readonly Group[] = [
   ['a hang or a stop at 60%', 99, 83, (cell) => isPlain(cell, 'hang', 'stop') && cell.loadPercent > 40],
   ['a spike', 95, 72, (cell) => isPlain(cell, 'spike')],
   ['a slow holder', 97, 95, (cell) => isPlain(cell, 'slow holder')],
-  // One of these seven cells does not recover, so a second one that stops doing so takes the mean below 75.
-  ['an event with an unusual workload', 78, 58, isUnusual],
+  ['an event with an unusual workload', 92, 70, isUnusual],
   ['an event among locks with a short TTL', 99, 50, hasShortTtl],
   ['an event among 20 processes', 99, 82, ({ variant }) => variant === '20 processes'],
   ['an event among callers that repeat single attempts', 99, 90, isRepeating],
