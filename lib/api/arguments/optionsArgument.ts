@@ -62,11 +62,12 @@ export function overrideOptions<Options extends object>(
 export function warnOfDroppedOptions(lock: WarningSink, given: object, copy: object, call: CallWithOptions): void {
   if (isPlainObject(given)) return;
   for (const name of OPTION_NAMES[call]) {
+    const property = findInherited(given, name);
     // A mutex reads `reentrant` from the original.
-    if (name === 'reentrant' || !findInherited(given, name) || name in copy) continue;
+    if (name === 'reentrant' || (property?.get ?? property?.value ?? null) === null || name in copy) continue;
     lock[WARN]?.(
-      `${call}() ignores the option ${name} because it is inherited, or is a getter of a class. To apply it, pass it ` +
-        `in a plain object to each call that acquires the lock${name === 'places' ? `. ${STOP_FIRST}` : ''}`,
+      `${call}() ignores the option ${name} because it is inherited, or is a getter of a class. To apply it, move it ` +
+        `to a plain object for each call that acquires the lock${name === 'places' ? `. ${STOP_FIRST}` : ''}`,
     );
   }
 }

@@ -53,6 +53,12 @@ describe('An option of a call that is a getter of a class with a field', () => {
     expect([...naming('reentrant'), ...naming('autoRenew')]).to.eql([]);
   });
 
+  it('is not confused with an inherited option that has no value', () => {
+    lock.mutex('key', Object.assign(Object.create({ signal: undefined, maxHold: null }) as object, { ttl: LONG }));
+
+    expect([...naming('signal'), ...naming('maxHold')]).to.eql([]);
+  });
+
   it('is read only to be validated, and not again for the warning', () => {
     const get = spy(() => LONG);
     lock.mutex('key', withGetter('ttl', get));
