@@ -9,19 +9,18 @@
  */
 import { TimerOrigin } from '../runtime/lostTimers';
 import { AttemptClock } from './AttemptClock';
-import type { LinePlace } from './LinePlace';
 import type { LocalWaiter } from './LocalQueue';
 
 /** Up to this many calls for one key cannot keep their process busy, so none of them waits in line. */
 const MAX_CALLS_WITHOUT_CROWD = 4;
 
 /** If releases are not announced, the key goes to whoever polls next, and a single call would leave it unused. */
-export const MAX_POLLING_CALLS = 32;
+export const MAX_POLLERS = 32;
 
-export class KeyLine extends TimerOrigin {
+export class KeyLine<Place extends { readonly waiter: LocalWaiter }> extends TimerOrigin {
   /** In order of arrival. */
-  readonly waiting: LinePlace[] = [];
-  readonly claims = new Set<LinePlace>();
+  readonly waiting: Place[] = [];
+  readonly claims = new Set<Place>();
   readonly clock = new AttemptClock();
   /** This includes the calls that neither wait here nor claim the key, because they are asking for another one. */
   callCount = 0;
@@ -48,24 +47,24 @@ export class KeyLine extends TimerOrigin {
     return this.latestHolder?.isExpired === false;
   }
 
-  /** A call that comes from its local queue goes ahead of later ones, or equal lists would each wait for a whole line. */
-  add(place: LinePlace): void {
+  /** A call from its local queue goes ahead of later ones, or equal lists would each wait for a whole line. */
+  add(place: Place): void {
     let index = this.waiting.length;
-    while ((this.waiting[index - 1]?.arrival ?? -1) > place.arrival) index -= 1;
+    while ((this.waiting[index - 1]?.waiter.arrival ?? -1) > place.waiter.arrival) index -= 1;
     this.waiting.splice(index, 0, place);
   }
 
   /** Later claims do not count, or a transfer between two busy accounts might never find both unclaimed. */
-  blocks({ arrival }: LinePlace): boolean {
+  blocks({ waiter }: Place): boolean {
     let room = this.maxClaims;
     if (this.claims.size < room) return false;
-    for (const claim of this.claims) if (claim.arrival < arrival && --room === 0) return true;
+    for (const claim of this.claims) if (claim.waiter.arrival < waiter.arrival && --room === 0) return true;
     return false;
   }
 
   onAcquired(holder: LocalWaiter): void {
     // In a program that unlocks with DEL, the previous lease is still valid, and no release is announced.
-    this.maxClaims = this.isHeldLocally ? MAX_POLLING_CALLS : 1;
+    this.maxClaims = this.isHeldLocally ? MAX_POLLERS : 1;
     this.latestHolder = holder;
     this.stuckSinceMs = Infinity;
   }

@@ -5,7 +5,7 @@
 import type { FailedAttempt } from '../quorum/QuorumLock';
 import type { ShortLivedMap } from '../runtime/ShortLivedMap';
 import { WakeableTimer } from '../runtime/WakeableTimer';
-import { KeyLine, MAX_POLLING_CALLS } from './KeyLine';
+import { KeyLine, MAX_POLLERS } from './KeyLine';
 import type { LocalWaiter } from './LocalQueue';
 import { awaitedKeyIndex, holdersOfKeys, queuePosition } from './retryHints';
 
@@ -20,25 +20,24 @@ const DROP_IN_HOLDER_CLAIM_MS = 10;
 const MINOR_KEY_FRACTION = 0.25;
 
 export class LinePlace {
-  readonly arrival: number;
   isWaiting = false;
   /** In the order in which the masters get the keys. Empty once the call has left. */
-  lines: readonly KeyLine[];
+  lines: readonly KeyLine<LinePlace>[];
   /** The keys that a local call had released when this one started, and for which no other local call was asking. */
-  #handedOver: KeyLine[] = [];
+  #handedOver: KeyLine<LinePlace>[] = [];
   readonly #holderTimer = new WakeableTimer();
 
   constructor(
-    private readonly linesByName: ShortLivedMap<string, KeyLine>,
+    private readonly linesByName: ShortLivedMap<string, KeyLine<LinePlace>>,
     names: readonly string[],
-    private readonly waiter: LocalWaiter,
+    readonly waiter: LocalWaiter,
     private readonly isDropIn: boolean,
   ) {
-    this.arrival = waiter.arrival;
+    waiter.place = this;
     this.lines = names.map((name) => {
       const line = linesByName.get(name);
       // The calls that a test has abandoned under fake timers never end, and must not hold up those of the next test.
-      return line?.isLost === false ? line : new KeyLine(name);
+      return line?.isLost === false ? line : new KeyLine<LinePlace>(name);
     });
     for (const line of this.lines) if (line.callCount++ === 0) linesByName.set(line.name, line);
     if (!this.lines.some((line) => line.isCrowded || line.waiting.length > 0)) this.start();
@@ -54,9 +53,10 @@ export class LinePlace {
     return this.lines.reduce((ms, line) => Math.min(ms, line.stuckSinceMs), performance.now());
   }
 
-  /** Whether a crowd has just sent an attempt for one of the keys, so that a poll would only add to a backlog. */
+  /** Whether a crowd has just asked for a key that this call awaits, so that a poll would only add to a backlog. */
   get isPollRedundant(): boolean {
-    return this.lines.some(({ isCrowded, clock }) => isCrowded && clock.hasJustAsked);
+    const awaited = this.lines.filter(({ claims }) => this.isWaiting || claims.has(this));
+    return awaited.some(({ isCrowded, clock }) => isCrowded && clock.hasJustAsked);
   }
 
   /** Ends the wait in line, and claims all keys for the first attempt. */
@@ -65,28 +65,16 @@ export class LinePlace {
     this.waiter.wake('ready');
   }
 
-  onFailed(failure: FailedAttempt, joinedWaitQueue: boolean, isReserving: boolean, isSubscribed: boolean): void {
+  onFailed(failure: FailedAttempt, joinedQueue: boolean, isReserving: boolean, isSubscribed: boolean): void {
     const { lines } = this;
     // A call that has tried out of turn stays in line, unless it needs a held key that no crowd is asking for.
     if (this.isWaiting && !holdersOfKeys(failure).some((holder, at) => holder && !lines[at]?.isCrowded)) return;
     const index = awaitedKeyIndex(failure);
     const claimed = new Set(index === -1 ? [] : lines.slice(isReserving ? 0 : index, index + 1));
-    for (const line of this.#handedOver.splice(0)) line.hasRival ||= claimed.has(line);
-    const mustPoll = joinedWaitQueue && queuePosition(failure) === null;
-    for (const line of lines) {
-      // No call waits in line in an outage, in which each has to fail within its own limits, or without notifications.
-      if (failure.kind !== 'taken' || (joinedWaitQueue && !isSubscribed)) line.maxClaims = Infinity;
-      else if (mustPoll && claimed.has(line)) line.maxClaims = MAX_POLLING_CALLS;
-
-      if (claimed.has(line)) {
-        line.stuckSinceMs = Math.min(performance.now(), Math.max(line.stuckSinceMs, this.waiter.queue.lastProgressMs));
-      } else if (line.claims.has(this)) {
-        line.stuckSinceMs = Infinity;
-        // Many payments may each need a locked customer. If they found that out one at a time, the shop would be idle.
-        if ((lines[index]?.callCount ?? Infinity) <= MINOR_KEY_FRACTION * line.callCount) line.maxClaims += 1;
-      }
-    }
-    this.#setClaimsAndStartOthers((line) => claimed.has(line));
+    // No call waits in line in an outage, in which each has to fail within its own limits, or without notifications.
+    if (failure.kind !== 'taken' || (joinedQueue && !isSubscribed)) for (const line of lines) line.maxClaims = Infinity;
+    else if (joinedQueue && queuePosition(failure) === null) for (const line of claimed) line.maxClaims = MAX_POLLERS;
+    this.#keepClaims(claimed, lines[index]?.callCount ?? Infinity);
   }
 
   onAcquired(): void {
@@ -106,6 +94,18 @@ export class LinePlace {
     this.#holderTimer.wake('cancelled');
   }
 
+  #keepClaims(claimed: ReadonlySet<KeyLine<LinePlace>>, callsForAwaitedKey: number): void {
+    for (const line of this.#handedOver.splice(0)) line.hasRival ||= claimed.has(line);
+    for (const line of claimed)
+      line.stuckSinceMs = Math.min(performance.now(), Math.max(line.stuckSinceMs, this.waiter.queue.lastProgressMs));
+    for (const line of this.lines.filter((each) => each.claims.has(this) && !claimed.has(each))) {
+      line.stuckSinceMs = Infinity;
+      // Many payments may each need a locked customer. If they found that out one at a time, the shop would be idle.
+      if (callsForAwaitedKey <= MINOR_KEY_FRACTION * line.callCount) line.maxClaims += 1;
+    }
+    this.#setClaimsAndStartOthers((line) => claimed.has(line));
+  }
+
   #wait(): void {
     this.isWaiting = true;
     for (const line of this.lines) {
@@ -116,7 +116,7 @@ export class LinePlace {
   }
 
   /** Ends the call's wait in line, changes its claims, and starts the calls that nothing blocks any longer. */
-  #setClaimsAndStartOthers(isClaimed: (line: KeyLine) => boolean): void {
+  #setClaimsAndStartOthers(isClaimed: (line: KeyLine<LinePlace>) => boolean): void {
     const mayHaveRoom = this.lines.filter((line) => line.maxClaims > 1 || (line.claims.has(this) && !isClaimed(line)));
     this.#setClaims(isClaimed);
     for (const line of mayHaveRoom) {
@@ -126,7 +126,7 @@ export class LinePlace {
     }
   }
 
-  #setClaims(isClaimed: (line: KeyLine) => boolean): void {
+  #setClaims(isClaimed: (line: KeyLine<LinePlace>) => boolean): void {
     for (const line of this.lines) {
       if (this.isWaiting) line.waiting.splice(line.waiting.indexOf(this), 1);
       if (isClaimed(line)) line.claims.add(this);

@@ -88,8 +88,7 @@ export class ReleaseListener {
   ): QueueEntry {
     const takesAnyReservation = wantsPermit && queue.releaseMessages.reservedKey !== null;
     queue.releaseMessages.clear();
-    const isHeldLocally = queue.first?.place?.lines.some((line) => line.isHeldLocally);
-    const { reserveMs, slowHolderId, hasYielded = false } = reservations.nextRequest(budget.startedMs, isHeldLocally);
+    const { reserveMs, slowHolderId, hasYielded = false } = reservations.nextRequest(budget.startedMs);
     return {
       waiterId: this.#waiterIdOf(queue),
       startedMs: budget.queuedSinceMs,

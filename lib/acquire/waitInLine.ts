@@ -1,8 +1,12 @@
 /** How long a call waits in its `KeyLine`s. If its limits end before its turn has come, it makes a last attempt. */
-import { trackEndOfRetries } from './AttemptClock';
+import { idleClockMs } from '../runtime/loadClocks';
+import { ATTEMPT_ALLOWANCE_MS, BUSY_ALLOWANCE_MS } from './AttemptClock';
 import type { CallBudget } from './CallBudget';
 import type { Cancellation } from './Cancellation';
 import type { LinePlace } from './LinePlace';
+
+/** This part of the jitter is added to each delay, because some calls of a burst would draw long delays. */
+const JITTER_FRACTION = 0.25;
 
 interface Call {
   readonly place: LinePlace;
@@ -18,7 +22,6 @@ interface Call {
  * window, the default wait therefore returns early, for one attempt out of turn.
  */
 export async function waitInLine({ place, budget, cancellation, roundTripMs }: Call, hasAsked: boolean): Promise<void> {
-  const mustAsk = !hasAsked && budget.isDefaultWait && place.lines.some((line) => !line.isCrowded);
   let endMs = budget.localQueueDeadlineMs(place.lastProgressMs);
   while (place.isWaiting) {
     const reason = await cancellation.sleep(endMs);
@@ -26,6 +29,7 @@ export async function waitInLine({ place, budget, cancellation, roundTripMs }: C
     if (reason !== 'timeout' || !place.isWaiting) continue;
     const extendedMs = budget.localQueueDeadlineMs(place.lastProgressMs, true, roundTripMs);
     if (extendedMs <= endMs) return budget.leaveLine(0);
+    const mustAsk = !hasAsked && budget.isDefaultWait && place.lines.some((line) => !line.isCrowded);
     if (mustAsk && !place.isPollRedundant) return;
     endMs = extendedMs;
   }
@@ -33,7 +37,7 @@ export async function waitInLine({ place, budget, cancellation, roundTripMs }: C
 
 /** For a call that gives up after its retries even if the keys change hands, as those of the drop-in class do. */
 export async function spendRetriesInLine({ place, budget, cancellation, roundTripMs }: Call): Promise<void> {
-  const readRetriesEndMs = trackEndOfRetries(place.lines, budget.options, roundTripMs);
+  const readRetriesEndMs = trackEndOfRetries({ place, budget, roundTripMs });
   let retriesEndMs = readRetriesEndMs();
   let sleptUntilMs = 0;
   while (place.isWaiting) {
@@ -48,4 +52,27 @@ export async function spendRetriesInLine({ place, budget, cancellation, roundTri
     budget.hasMetBacklog = performance.now() - place.lastProgressMs < budget.options.retryTimeoutMs;
   }
   budget.leaveLine(retriesEndMs - performance.now(), roundTripMs);
+}
+
+/** @returns a function that says when a call's retries end if they begin now, given the attempts of its lines */
+function trackEndOfRetries({ place, budget, roundTripMs }: Omit<Call, 'cancellation'>): () => number {
+  const { retries, retryTimeoutMs, retryJitterMs } = budget.options;
+  const startedMs = performance.now();
+  const delaysEndMs = startedMs + retries * Math.max(1, retryTimeoutMs + JITTER_FRACTION * retryJitterMs);
+  const readings = place.lines.map(({ clock }) => ({ clock, before: clock.totals }));
+  // On Bun and Deno, `busyClockMs` always runs, so it would prolong the calls of an idle process too.
+  const startedBusyMs = startedMs - idleClockMs();
+  return () => {
+    const attemptsMs = readings.map(({ clock: { totals }, before }) => {
+      const stalledMs = totals.stalledMs - before.stalledMs;
+      // The calls that have piled up during a stall get one more allowance, in which the line can serve them.
+      const catchUpMs = Math.min(stalledMs, ATTEMPT_ALLOWANCE_MS);
+      return Math.min(totals.waitedMs - before.waitedMs, retries * ATTEMPT_ALLOWANCE_MS + stalledMs) + catchUpMs;
+    });
+    const busyMs = Math.min(performance.now() - idleClockMs() - startedBusyMs, retries * BUSY_ALLOWANCE_MS);
+    // More time would not help a busy process while a key stays with its holder.
+    return (
+      delaysEndMs + Math.max(...attemptsMs, Math.min(busyMs, place.lastProgressMs - startedMs), retries * roundTripMs)
+    );
+  };
 }

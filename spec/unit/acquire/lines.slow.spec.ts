@@ -102,12 +102,35 @@ describe('Calls for overlapping lists of keys', () => {
 
   describe('with the default wait', () => {
     it('wait while the shared key changes hands, and ask out of turn only once', async () => {
-      await expectAll(pay(30, 80, DEFAULT_WAIT), 'served', 3_500);
+      const calls = times(30, (index) => sleep(5 * index).then(() => call(payment('shop'), 80, DEFAULT_WAIT)));
+      await expectAll(calls, 'served', 3_500);
 
       expect(attempts.callCount).to.be.below(80);
     });
 
-    it('do so behind equal lists too', async () => {
+    it('neither ask out of turn all at once, nor join the wait queue when they do', async () => {
+      await holdElsewhere('shop');
+      void pay(4);
+      void pay(100, 2, DEFAULT_WAIT);
+      await masters.advance(100);
+      attempts.resetHistory();
+      await masters.advance(300);
+
+      expect(attempts.args.filter(([, , queueEntry]) => queueEntry === null)).to.have.lengthOf(1);
+    });
+
+    it('do not ask out of turn if a crowd wants each of their keys', async () => {
+      const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
+      await holdElsewhere('shop');
+      void keys.map((key, at) => keys.slice(0, at).map((earlier) => call(['shop', key, earlier], 2, DEFAULT_WAIT)));
+      await masters.advance(100);
+      attempts.resetHistory();
+      await masters.advance(300);
+
+      expect(attempts.args.filter(([, , queueEntry]) => queueEntry === null)).to.have.lengthOf(0);
+    });
+
+    it('wait behind an equal list that is in line', async () => {
       await expectAll(
         times(60, (index) => call(['shop', `users/${index % 30}`], 60, DEFAULT_WAIT)),
         'served',
@@ -126,7 +149,7 @@ describe('Calls for overlapping lists of keys', () => {
 
     for (const lockedAfterMs of [0, 1_000]) {
       it(`keep the shop in use if some of their customers are locked after ${lockedAfterMs} ms`, async () => {
-        const calls = pay(60, 60, DEFAULT_WAIT);
+        const calls = times(60, (index) => sleep(5 * index).then(() => call(payment('shop'), 60, DEFAULT_WAIT)));
         const isLocked = (index: number): boolean => index > 20 && index % 3 === 0;
         await masters.advance(lockedAfterMs);
         void times(60, (index) => isLocked(index) && call([`users/${index}`], GUARD_MS, PATIENT, other));
@@ -138,6 +161,29 @@ describe('Calls for overlapping lists of keys', () => {
         );
       });
     }
+
+    for (const crowd of [0, 100]) {
+      it(`give up together behind an equal list whose own key stays held, beside ${crowd} other payments`, async () => {
+        await holdElsewhere('vault');
+        void pay(crowd, 60);
+
+        await expectAll(
+          times(30, () => call(['shop', 'vault'], 2, DEFAULT_WAIT)),
+          'LOCK_TIMEOUT',
+          2_000,
+        );
+      });
+    }
+
+    it('give up together behind an equal list in an outage', async () => {
+      masters.at(0).crash();
+
+      await expectAll(
+        times(30, () => call(['a', 'b'], 2, DEFAULT_WAIT)),
+        'NO_QUORUM',
+        1_300,
+      );
+    });
 
     it('give up if the shared key stays held', async () => {
       await holdElsewhere('shop');
@@ -184,6 +230,17 @@ describe('Calls for overlapping lists of keys', () => {
       'served',
       4_500,
     );
+  });
+
+  it('keep a reservation against a holder that they have met before, if there is no crowd', async () => {
+    const held = await holdElsewhere('a');
+    await holdElsewhere('b');
+    void call(['a', 'b']);
+    await masters.advance(400);
+    await masters.run(held.release());
+    await masters.advance(100);
+
+    expect(await masters.run(other.tryAcquireLock(null, 'a', GUARD_MS))).to.equal(false);
   });
 
   it('do not starve a transfer between two busy accounts', async () => {

@@ -142,6 +142,13 @@ describe('Many calls of the drop-in class for one key', () => {
     expect(longestMsIn(await burst(20, host))).to.be.below(4_000);
   });
 
+  it('get no extra time for the other work of a busy process while the key stays held', async () => {
+    Object.defineProperty(performance, 'nodeTiming', { value: { idleTime: 0 } });
+    await holdElsewhere();
+
+    expect(longestMsIn(await burst(20, await startHost()))).to.be.below(3_000);
+  });
+
   it('count a round trip to a distant server as a part of each retry', async () => {
     sandbox.stub(RoundTrips.prototype, 'record').callsFake(function (this: RoundTrips) {
       this.minMs = 300;
@@ -323,6 +330,14 @@ describe('Many calls of the drop-in class for one key', () => {
     expect(attempts.callCount).to.equal(20 * 11);
   });
 
+  it('do not report a busy lock after they have waited behind an attempt in an outage', async () => {
+    const host = await startHost({ options: { outage_timeout: 500 } }, 3);
+    await burst(2, host);
+    for (const server of masters.all) server.crash();
+
+    for (const { objections } of await burst(20, host)) expect(objections).not.to.include('ResourceLockedError');
+  });
+
   it('do not wait behind calls that sleep through an outage', async () => {
     const host = await startHost({ retryCount: -1 }, 3);
     for (const server of masters.all.slice(1)) server.crash();
@@ -340,6 +355,15 @@ describe('Many calls of the drop-in class for one key', () => {
     await masters.advance(0);
 
     expect(attempts.callCount).to.equal(50);
+  });
+
+  it('skip the polls that fall due together without notifications, but make their last attempt on time', async () => {
+    await holdElsewhere();
+    const endings = await burst(50, await startHost({ retryJitter: 0, options: { notify: false } }));
+
+    expect(attempts.callCount).to.be.within(2 * 50, 6 * 50);
+    expect(shortestMsIn(endings)).to.be.at.least(2_000);
+    expect(longestMsIn(endings)).to.be.below(2_500);
   });
 
   it('poll in greater, but bounded, numbers against a holder that announces no release', async () => {
