@@ -9,10 +9,7 @@ import { KeyLine, MAX_POLLERS } from './KeyLine';
 import type { LocalWaiter } from './LocalQueue';
 import { awaitedKeyIndex, holdersOfKeys, queuePosition } from './retryHints';
 
-/**
- * A holder's claim saves the next call a refusal. It is short, because a lock can end without this process noticing,
- * and shorter for the drop-in class, whose users may always unlock with DEL or by value.
- */
+/** A holder's claim saves the next call a refusal. It is short, because a lock can end unnoticed, as with DEL. */
 const HOLDER_CLAIM_MS = 100;
 const DROP_IN_HOLDER_CLAIM_MS = 10;
 
@@ -65,16 +62,21 @@ export class LinePlace {
     this.waiter.wake('ready');
   }
 
-  onFailed(failure: FailedAttempt, joinedQueue: boolean, isReserving: boolean, isSubscribed: boolean): void {
+  /** Whether an attempt was refused only for keys that a crowd is asking for, so that the line can see them move. */
+  isDueToCrowd(failure: FailedAttempt): boolean {
+    return failure.kind === 'taken' && holdersOfKeys(failure).every((id, at) => id === '' || this.lines[at]?.isCrowded);
+  }
+
+  onFailed(failure: FailedAttempt, joinedQueue?: boolean, isReserving?: boolean, isSubscribed?: boolean): void {
     const { lines } = this;
-    // A call that has tried out of turn stays in line, unless it needs a held key that no crowd is asking for.
-    if (this.isWaiting && !holdersOfKeys(failure).some((holder, at) => holder && !lines[at]?.isCrowded)) return;
+    // A call that has tried out of turn stays in line if that is all that it has to wait for.
+    if (this.isWaiting && this.isDueToCrowd(failure)) return;
     const index = awaitedKeyIndex(failure);
     const claimed = new Set(index === -1 ? [] : lines.slice(isReserving ? 0 : index, index + 1));
     // No call waits in line in an outage, in which each has to fail within its own limits, or without notifications.
     if (failure.kind !== 'taken' || (joinedQueue && !isSubscribed)) for (const line of lines) line.maxClaims = Infinity;
     else if (joinedQueue && queuePosition(failure) === null) for (const line of claimed) line.maxClaims = MAX_POLLERS;
-    this.#keepClaims(claimed, lines[index]?.callCount ?? Infinity);
+    this.#keepClaims(claimed, holdersOfKeys(failure), lines[index]?.callCount ?? Infinity);
   }
 
   onAcquired(): void {
@@ -94,14 +96,14 @@ export class LinePlace {
     this.#holderTimer.wake('cancelled');
   }
 
-  #keepClaims(claimed: ReadonlySet<KeyLine<LinePlace>>, callsForAwaitedKey: number): void {
+  #keepClaims(claimed: Set<KeyLine<LinePlace>>, holderIds: readonly string[], callsForAwaitedKey: number): void {
     for (const line of this.#handedOver.splice(0)) line.hasRival ||= claimed.has(line);
-    for (const line of claimed)
-      line.stuckSinceMs = Math.min(performance.now(), Math.max(line.stuckSinceMs, this.waiter.queue.lastProgressMs));
-    for (const line of this.lines.filter((each) => each.claims.has(this) && !claimed.has(each))) {
-      line.stuckSinceMs = Infinity;
+    for (const [at, line] of this.lines.entries()) {
+      const sinceMs = Math.min(performance.now(), Math.max(line.stuckSinceMs, this.waiter.queue.lastProgressMs));
+      line.stuckSinceMs = claimed.has(line) || holderIds[at] ? sinceMs : Infinity;
       // Many payments may each need a locked customer. If they found that out one at a time, the shop would be idle.
-      if (callsForAwaitedKey <= MINOR_KEY_FRACTION * line.callCount) line.maxClaims += 1;
+      const isGivenUp = line.claims.has(this) && !claimed.has(line);
+      if (isGivenUp && callsForAwaitedKey <= MINOR_KEY_FRACTION * line.callCount) line.maxClaims += 1;
     }
     this.#setClaimsAndStartOthers((line) => claimed.has(line));
   }

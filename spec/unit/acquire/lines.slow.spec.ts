@@ -175,6 +175,27 @@ describe('Calls for overlapping lists of keys', () => {
       });
     }
 
+    it('do not pile up for a stuck key that sorts after a busy one', async () => {
+      await holdElsewhere('vault');
+      keepBusy(8, () => call(payment('shop'), 100));
+      const calls = times(60, (index) =>
+        sleep(100 * index).then(() => call(['shop', 'vault', `z${index}`], 2, DEFAULT_WAIT)),
+      );
+
+      await expectAll(calls, 'LOCK_TIMEOUT', 2_000);
+    });
+
+    it('wait on in a moving line after an impatient equal call has given up', async () => {
+      void pay(20, 80);
+      void call(['shop', 'regular'], 2, { timeout: 200 });
+
+      await expectAll(
+        times(10, () => call(['shop', 'regular'], 2, DEFAULT_WAIT)),
+        'served',
+        3_000,
+      );
+    });
+
     it('give up together behind an equal list in an outage', async () => {
       masters.at(0).crash();
 
@@ -241,6 +262,14 @@ describe('Calls for overlapping lists of keys', () => {
     await masters.advance(100);
 
     expect(await masters.run(other.tryAcquireLock(null, 'a', GUARD_MS))).to.equal(false);
+  });
+
+  it('keep the shop in use while the votes on one customer stay split', async () => {
+    lock = await masters.open({ restart_guard: 0 });
+    masters.at(2).crash();
+    masters.at(0).keyspace.set('users/5', 'an orphaned lock');
+
+    await expectAll(pay(30).slice(6), 'served', 3_000);
   });
 
   it('do not starve a transfer between two busy accounts', async () => {
