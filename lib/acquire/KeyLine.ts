@@ -35,10 +35,6 @@ export class KeyLine<Place extends { readonly waiter: LocalWaiter }> extends Tim
   /** The time of the first refusal since the key last changed hands, on the monotonic clock. */
   stuckSinceMs = Infinity;
 
-  constructor(readonly name: string) {
-    super();
-  }
-
   get isCrowded(): boolean {
     return this.callCount > MAX_CALLS_WITHOUT_CROWD;
   }
@@ -49,9 +45,10 @@ export class KeyLine<Place extends { readonly waiter: LocalWaiter }> extends Tim
 
   /** A call from its local queue goes ahead of later ones, or equal lists would each wait for a whole line. */
   add(place: Place): void {
-    let index = this.waiting.length;
-    while ((this.waiting[index - 1]?.waiter.arrival ?? -1) > place.waiter.arrival) index -= 1;
-    this.waiting.splice(index, 0, place);
+    // The calls ahead now ask for this one too, so they must end their backoff.
+    if (this.waiting.length === 0) for (const { waiter } of this.claims) waiter.wake('recheck');
+    const indexAhead = this.waiting.findLastIndex(({ waiter }) => waiter.arrival < place.waiter.arrival);
+    this.waiting.splice(indexAhead + 1, 0, place);
   }
 
   /** Later claims do not count, or a transfer between two busy accounts might never find both unclaimed. */

@@ -25,20 +25,22 @@ export class LinePlace {
   readonly #holderTimer = new WakeableTimer();
 
   constructor(
-    private readonly linesByName: ShortLivedMap<string, KeyLine<LinePlace>>,
-    names: readonly string[],
+    private readonly allLines: ShortLivedMap<string, KeyLine<LinePlace>>,
+    private readonly names: readonly string[],
     readonly waiter: LocalWaiter,
     private readonly isDropIn: boolean,
   ) {
     waiter.place = this;
     this.lines = names.map((name) => {
-      const line = linesByName.get(name);
+      let line = allLines.get(name);
       // The calls that a test has abandoned under fake timers never end, and must not hold up those of the next test.
-      return line?.isLost === false ? line : new KeyLine<LinePlace>(name);
+      if (line === undefined || line.isLost) allLines.set(name, (line = new KeyLine()));
+      line.callCount += 1;
+      return line;
     });
-    for (const line of this.lines) if (line.callCount++ === 0) linesByName.set(line.name, line);
     if (!this.lines.some((line) => line.isCrowded || line.waiting.length > 0)) this.start();
-    else if (!this.#tryStart()) this.#wait();
+    else this.isWaiting = !this.#tryStart();
+    if (this.isWaiting) for (const line of this.lines) line.add(this);
   }
 
   get blocksOthers(): boolean {
@@ -89,7 +91,7 @@ export class LinePlace {
 
   /** Calling it again does nothing. */
   leave(): void {
-    for (const line of this.lines) if (--line.callCount === 0) this.linesByName.delete(line.name);
+    for (const [i, line] of this.lines.entries()) if (--line.callCount === 0) this.allLines.delete(this.names[i] ?? '');
     this.#setClaimsAndStartOthers(() => false);
     this.lines = [];
     this.#handedOver = [];
@@ -106,15 +108,6 @@ export class LinePlace {
       if (isGivenUp && callsForAwaitedKey <= MINOR_KEY_FRACTION * line.callCount) line.maxClaims += 1;
     }
     this.#setClaimsAndStartOthers((line) => claimed.has(line));
-  }
-
-  #wait(): void {
-    this.isWaiting = true;
-    for (const line of this.lines) {
-      // The calls ahead now ask for this one too, so they must end their backoff.
-      if (line.waiting.length === 0) for (const { waiter } of line.claims) waiter.wake('recheck');
-      line.add(this);
-    }
   }
 
   /** Ends the call's wait in line, changes its claims, and starts the calls that nothing blocks any longer. */

@@ -71,8 +71,7 @@ function trackEndOfRetries({ place, budget, roundTripMs }: Omit<Call, 'cancellat
     });
     const busyMs = Math.min(performance.now() - idleClockMs() - startedBusyMs, retries * BUSY_ALLOWANCE_MS);
     // More time would not help a busy process while a key stays with its holder.
-    return (
-      delaysEndMs + Math.max(...attemptsMs, Math.min(busyMs, place.lastProgressMs - startedMs), retries * roundTripMs)
-    );
+    const usefulBusyMs = Math.min(busyMs, place.lastProgressMs - startedMs);
+    return delaysEndMs + Math.max(...attemptsMs, usefulBusyMs, retries * roundTripMs);
   };
 }
