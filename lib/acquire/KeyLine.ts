@@ -51,11 +51,12 @@ export class KeyLine<Place extends { readonly waiter: LocalWaiter }> extends Tim
     this.waiting.splice(indexAhead + 1, 0, place);
   }
 
-  /** Later claims do not count, or a transfer between two busy accounts might never find both unclaimed. */
-  blocks({ waiter }: Place): boolean {
+  /** Later arrivals count only up to `burstEndMs`, or a transfer might never find two busy accounts unclaimed. */
+  blocks({ waiter: { arrival } }: Place, burstEndMs = -Infinity): boolean {
     let room = this.maxClaims;
     if (this.claims.size < room) return false;
-    for (const claim of this.claims) if (claim.waiter.arrival < waiter.arrival && --room === 0) return true;
+    for (const { waiter } of this.claims)
+      if ((waiter.arrival < arrival || waiter.arrivalMs <= burstEndMs) && --room === 0) return true;
     return false;
   }
 

@@ -16,12 +16,18 @@ const DROP_IN_HOLDER_CLAIM_MS = 10;
 /** If so few of a line's calls want another key, a refusal of that key says little about the rest of the line. */
 const MINOR_KEY_FRACTION = 0.25;
 
+/** The calls that arrive in this first part of a call's wait belong to its burst, and may overtake it. */
+const BURST_FRACTION = 0.1;
+/** Without this limit, a transfer between two busy accounts would wait for the whole burst. */
+const MAX_LOST_TURNS = 16;
+
 export class LinePlace {
   isWaiting = false;
   /** In the order in which the masters get the keys. Empty once the call has left. */
   lines: readonly KeyLine<LinePlace>[];
   /** The keys that a local call had released when this one started, and for which no other local call was asking. */
   #handedOver: KeyLine<LinePlace>[] = [];
+  #lostTurns = 0;
   readonly #holderTimer = new WakeableTimer();
 
   constructor(
@@ -132,6 +138,9 @@ export class LinePlace {
 
   #tryStart(): boolean {
     if (this.lines.some((line) => line.blocks(this))) return false;
+    // A later claim would cause a refusal too, and such refusals would double the CPU time of a burst of transfers.
+    const burstEndMs = this.waiter.arrivalMs + BURST_FRACTION * (performance.now() - this.waiter.arrivalMs);
+    if (this.lines.some((line) => line.blocks(this, burstEndMs)) && this.#lostTurns++ < MAX_LOST_TURNS) return false;
     this.start();
     this.#handedOver = this.lines.filter(
       ({ callCount, waiting, latestHolder }) => callCount === waiting.length + 1 && latestHolder?.hasLeft === true,

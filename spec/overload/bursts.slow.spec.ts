@@ -26,6 +26,15 @@ describe('A burst of calls in a process that is short of CPU time', () => {
       });
     }
 
+    // An acquire and a release are two scripts. With four, a quarter of a core serves fewer transfers than `redlock`.
+    it(`costs 200 transfers less than one refusal each, with ${api}`, async () => {
+      const burst: Burst = { api, shape: 'transfers', notify: true, seed: SEED, calls: 200, delaySpreadMs: 0 };
+      const { served, scripts } = await run(burst);
+
+      expect(served).to.equal(200);
+      expect(scripts / 200).to.be.below(3);
+    });
+
     // Every call polls then, so the cost does grow, but the polls must leave the process time to use its locks.
     it(`is served without notifications too, with ${api}`, async () => {
       const { served, scripts } = await run({ api, shape: 'payments', notify: false, seed: SEED, calls: 600 });

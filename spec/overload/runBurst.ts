@@ -20,6 +20,8 @@ export interface Burst {
   readonly notify: boolean;
   readonly seed: number;
   readonly calls: number;
+  /** How much the retry delays of drop-in calls differ. Calls on either side of a power of two share no line. */
+  readonly delaySpreadMs?: number;
 }
 
 export interface BurstResult {
@@ -87,7 +89,7 @@ function watchScripts(onScripts: (count: number) => void): void {
 }
 
 /** The drop-in class takes its retry settings with each call, so they differ between the calls too. */
-function connect({ api, notify }: Burst, { servers }: Fleet, random: Random): Call {
+function connect({ api, notify, delaySpreadMs = 100 }: Burst, { servers }: Fleet, random: Random): Call {
   const connections = servers.map(({ name }) => ({ host: name, port: 6379 }));
   const [delayMs, jitterMs] = [random.integer(100, 300), random.integer(30, 100)];
   const work = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 2));
@@ -96,7 +98,7 @@ function connect({ api, notify }: Burst, { servers }: Fleet, random: Random): Ca
     const redlock = new Redlock(clients, { retryJitter: jitterMs, options: { notify } });
     const drawSettings = (): object => ({
       retryCount: random.integer(40, 80),
-      retryDelay: delayMs + random.integer(0, 100),
+      retryDelay: delayMs + random.integer(0, delaySpreadMs),
     });
     return (keys) => redlock.using(keys, 30_000, drawSettings(), work);
   }

@@ -46,6 +46,25 @@ describe('A place in the lines of several keys', () => {
     expect(join(['a']).place.isWaiting).to.equal(true);
   });
 
+  for (const [delayMs, expectedTurns] of [
+    [0, 16],
+    [90, 16],
+    [110, 0],
+  ] as const) {
+    it(`loses ${expectedTurns} turns to a batch that arrives ${delayMs} ms into its wait of a second`, () => {
+      const earlier = ['a', 'a', 'a', 'a', 'b', 'b', 'b', 'b'].map((key) => join([key]));
+      const { place } = join(['a', 'b']);
+      clock.tick(delayMs);
+      const batch = Array.from({ length: 60 }, (_, index) => join([index % 2 === 0 ? 'a' : 'b']));
+      clock.tick(1_000 - delayMs);
+      for (const each of earlier) each.leave();
+      let turns = 0;
+      while (place.isWaiting && turns < batch.length) batch[turns++]?.leave();
+
+      expect(turns).to.equal(expectedTurns);
+    });
+  }
+
   it('does not wait behind calls that a test has abandoned with its fake timers', () => {
     formLine();
     clock.restore();
