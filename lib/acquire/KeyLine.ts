@@ -17,7 +17,7 @@ const MAX_CALLS_WITHOUT_CROWD = 4;
 /** If releases are not announced, the key goes to whoever polls next, and a single call would leave it unused. */
 export const MAX_POLLERS = 32;
 
-export class KeyLine<Place extends { readonly waiter: LocalWaiter }> extends TimerOrigin {
+export class KeyLine<Place extends { readonly waiter: LocalWaiter; readonly arrivalMs: number }> extends TimerOrigin {
   /** In order of arrival. */
   readonly waiting: Place[] = [];
   readonly claims = new Set<Place>();
@@ -55,8 +55,8 @@ export class KeyLine<Place extends { readonly waiter: LocalWaiter }> extends Tim
   blocks({ waiter: { arrival } }: Place, burstEndMs = -Infinity): boolean {
     let room = this.maxClaims;
     if (this.claims.size < room) return false;
-    for (const { waiter } of this.claims)
-      if ((waiter.arrival < arrival || waiter.arrivalMs <= burstEndMs) && --room === 0) return true;
+    for (const { waiter, arrivalMs } of this.claims)
+      if ((waiter.arrival < arrival || arrivalMs <= burstEndMs) && --room === 0) return true;
     return false;
   }
 

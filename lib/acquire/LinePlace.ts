@@ -34,6 +34,7 @@ export class LinePlace {
     private readonly allLines: ShortLivedMap<string, KeyLine<LinePlace>>,
     private readonly names: readonly string[],
     readonly waiter: LocalWaiter,
+    readonly arrivalMs: number,
     private readonly isDropIn: boolean,
   ) {
     waiter.place = this;
@@ -139,7 +140,7 @@ export class LinePlace {
   #tryStart(): boolean {
     if (this.lines.some((line) => line.blocks(this))) return false;
     // A later claim would cause a refusal too, and such refusals would double the CPU time of a burst of transfers.
-    const burstEndMs = this.waiter.arrivalMs + BURST_FRACTION * (performance.now() - this.waiter.arrivalMs);
+    const burstEndMs = this.arrivalMs + BURST_FRACTION * (performance.now() - this.arrivalMs);
     if (this.lines.some((line) => line.blocks(this, burstEndMs)) && this.#lostTurns++ < MAX_LOST_TURNS) return false;
     this.start();
     this.#handedOver = this.lines.filter(

@@ -23,7 +23,7 @@ describe('A place in the lines of several keys', () => {
 
   function join(keys: string[], isDropIn = false): Call {
     const waiter = queues.join(keys, undefined, true);
-    return Object.assign(waiter, { place: new LinePlace(queues.keyLines, keys, waiter, isDropIn) });
+    return Object.assign(waiter, { place: new LinePlace(queues.keyLines, keys, waiter, performance.now(), isDropIn) });
   }
 
   /** Returns a call for `a` and `b` that has the only claim, and one for `a` and `c` that waits behind it. */
