@@ -3,6 +3,7 @@
  * a short time while it holds them. After a refusal, it claims only those that it is queued for or has reserved.
  */
 import type { FailedAttempt } from '../quorum/QuorumLock';
+import { idleClockMs } from '../runtime/loadClocks';
 import type { ShortLivedMap } from '../runtime/ShortLivedMap';
 import { WakeableTimer } from '../runtime/WakeableTimer';
 import { KeyLine, MAX_POLLERS } from './KeyLine';
@@ -10,16 +11,15 @@ import type { LocalWaiter } from './LocalQueue';
 import { awaitedKeyIndex, holdersOfKeys, queuePosition } from './retryHints';
 
 /** A holder's claim saves the next call a refusal. It is short, because a lock can end unnoticed, as with DEL. */
-const HOLDER_CLAIM_MS = 100;
-const DROP_IN_HOLDER_CLAIM_MS = 10;
+const HOLDER_CLAIM_MS = { list: 100, dropIn: 10 };
 
 /** If so few of a line's calls want another key, a refusal of that key says little about the rest of the line. */
 const MINOR_KEY_FRACTION = 0.25;
 
 /** The calls that arrive in this first part of a call's wait belong to its burst, and may overtake it. */
 const BURST_FRACTION = 0.1;
-/** Without this limit, a transfer between two busy accounts would wait for the whole burst. */
-const MAX_LOST_TURNS = 16;
+/** They may do so for this much idle time, or a transfer between two busy accounts would wait for the whole burst. */
+const OVERTAKING_MS = 100;
 
 export class LinePlace {
   isWaiting = false;
@@ -27,7 +27,7 @@ export class LinePlace {
   lines: readonly KeyLine<LinePlace>[];
   /** The keys that a local call had released when this one started, and for which no other local call was asking. */
   #handedOver: KeyLine<LinePlace>[] = [];
-  #lostTurns = 0;
+  #overtakingEndMs: number | null = null;
   readonly #holderTimer = new WakeableTimer();
 
   constructor(
@@ -56,7 +56,9 @@ export class LinePlace {
 
   /** The latest time at which none of the keys was known to stay with its holder, on the monotonic clock. */
   get lastProgressMs(): number {
-    return this.lines.reduce((ms, line) => Math.min(ms, line.stuckSinceMs), performance.now());
+    // The refusal of a key that no call asks for may be out of date. Only a crowd is likely to bring newer ones.
+    const observed = this.lines.filter(({ claims, isCrowded }) => claims.size > 0 || isCrowded);
+    return observed.reduce((ms, line) => Math.min(ms, line.stuckSinceMs), performance.now());
   }
 
   /** Whether a crowd has just asked for a key that this call awaits, so that a poll would only add to a backlog. */
@@ -92,7 +94,7 @@ export class LinePlace {
     for (const line of this.lines) line.onAcquired(this.waiter);
     this.#setClaimsAndStartOthers(({ hasRival }) => !hasRival);
     if (this.lines.every(({ waiting }) => waiting.length === 0)) return this.leave();
-    this.#holderTimer.start(this.isDropIn ? DROP_IN_HOLDER_CLAIM_MS : HOLDER_CLAIM_MS, null, () => this.leave());
+    this.#holderTimer.start(this.isDropIn ? HOLDER_CLAIM_MS.dropIn : HOLDER_CLAIM_MS.list, null, () => this.leave());
     this.waiter.watchExpiry();
   }
 
@@ -141,7 +143,8 @@ export class LinePlace {
     if (this.lines.some((line) => line.blocks(this))) return false;
     // A later claim would cause a refusal too, and such refusals would double the CPU time of a burst of transfers.
     const burstEndMs = this.arrivalMs + BURST_FRACTION * (performance.now() - this.arrivalMs);
-    if (this.lines.some((line) => line.blocks(this, burstEndMs)) && this.#lostTurns++ < MAX_LOST_TURNS) return false;
+    const isOvertaken = this.lines.some((line) => line.blocks(this, burstEndMs));
+    if (isOvertaken && idleClockMs() < (this.#overtakingEndMs ??= idleClockMs() + OVERTAKING_MS)) return false;
     this.start();
     this.#handedOver = this.lines.filter(
       ({ callCount, waiting, latestHolder }) => callCount === waiting.length + 1 && latestHolder?.hasLeft === true,

@@ -4,7 +4,7 @@ import { LinePlace } from '../../../lib/acquire/LinePlace';
 import type { LocalWaiter } from '../../../lib/acquire/LocalQueue';
 import { LocalQueues } from '../../../lib/acquire/LocalQueues';
 import { RetrySchedule } from '../../../lib/acquire/RetrySchedule';
-import { spendRetriesInLine } from '../../../lib/acquire/waitInLine';
+import { spendRetriesInLine, waitInLine } from '../../../lib/acquire/waitInLine';
 import type { FailedAttempt } from '../../../lib/quorum/QuorumLock';
 import { budgetOf } from '../../support/budgets';
 import { TIMERS } from '../../support/fakeTimers';
@@ -47,11 +47,11 @@ describe('A place in the lines of several keys', () => {
   });
 
   for (const [delayMs, expectedTurns] of [
-    [0, 16],
-    [90, 16],
+    [0, 10],
+    [90, 10],
     [110, 0],
   ] as const) {
-    it(`loses ${expectedTurns} turns to a batch that arrives ${delayMs} ms into its wait of a second`, () => {
+    it(`loses ${expectedTurns} turns of 10 ms to a batch that arrives ${delayMs} ms into its wait of a second`, () => {
       const earlier = ['a', 'a', 'a', 'a', 'b', 'b', 'b', 'b'].map((key) => join([key]));
       const { place } = join(['a', 'b']);
       clock.tick(delayMs);
@@ -59,7 +59,10 @@ describe('A place in the lines of several keys', () => {
       clock.tick(1_000 - delayMs);
       for (const each of earlier) each.leave();
       let turns = 0;
-      while (place.isWaiting && turns < batch.length) batch[turns++]?.leave();
+      while (place.isWaiting && turns < batch.length) {
+        clock.tick(10);
+        batch[turns++]?.leave();
+      }
 
       expect(turns).to.equal(expectedTurns);
     });
@@ -154,6 +157,21 @@ describe('A place in the lines of several keys', () => {
     join(['a']).place.lines[0]?.clock.beforeAttempt(0);
 
     expect(call.place.isPollRedundant).to.equal(false);
+  });
+
+  it('asks out of turn alone if many calls wake together', async () => {
+    formLine();
+    let askingCount = 0;
+    for (let index = 0; index < 20; index += 1) {
+      const call = join(['a', `users/${index}`]);
+      const cancellation = { sleep: (ms: number) => call.sleep(ms, null), throwIfCancelled() {} } as never;
+      const waiting = waitInLine({ place: call.place, budget: budgetOf(null), cancellation, roundTripMs: 0 }, false);
+      void waiting.then(() => (askingCount += 1));
+    }
+    clock.tick(350);
+    await clock.tickAsync(0);
+
+    expect(askingCount).to.equal(1);
   });
 
   it('counts a skipped poll as a backlog, and skips none at its timeout', () => {

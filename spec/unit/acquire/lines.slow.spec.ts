@@ -185,6 +185,16 @@ describe('Calls for overlapping lists of keys', () => {
       await expectAll(calls, 'LOCK_TIMEOUT', 2_000);
     });
 
+    it('wait on in a moving line if their own key was refused to another call, but is free by now', async () => {
+      void call(['regular'], 500, PATIENT, other);
+      await masters.advance(20);
+      void call(['archive', 'regular'], 2, { timeout: 300 });
+      await masters.advance(250);
+      void pay(40, 50);
+
+      await expectAll([call(['shop', 'regular'], 2, DEFAULT_WAIT)], 'served', 3_000);
+    });
+
     it('wait on in a moving line after an impatient equal call has given up', async () => {
       void pay(20, 80);
       void call(['shop', 'regular'], 2, { timeout: 200 });
