@@ -46,12 +46,15 @@ describe('A place in the lines of several keys', () => {
     expect(join(['a']).place.isWaiting).to.equal(true);
   });
 
-  for (const [delayMs, expectedTurns] of [
-    [0, 10],
-    [90, 10],
-    [110, 0],
+  for (const [delayMs, idleFraction, expectedTurns] of [
+    [0, 1, 10],
+    [0, 0.5, 20],
+    [90, 1, 10],
+    [110, 1, 0],
   ] as const) {
-    it(`loses ${expectedTurns} turns of 10 ms to a batch that arrives ${delayMs} ms into its wait of a second`, () => {
+    it(`loses ${expectedTurns} turns of ${10 * idleFraction} idle ms to a batch that arrives after ${delayMs} ms`, () => {
+      const readTiming = (): object => ({ idleTime: idleFraction * performance.now() });
+      Object.defineProperty(performance, 'nodeTiming', { get: readTiming, configurable: true });
       const earlier = ['a', 'a', 'a', 'a', 'b', 'b', 'b', 'b'].map((key) => join([key]));
       const { place } = join(['a', 'b']);
       clock.tick(delayMs);
