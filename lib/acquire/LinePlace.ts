@@ -28,7 +28,7 @@ export class LinePlace {
   /** The keys that a local call had released when this one started, and for which no other local call was asking. */
   #handedOver: KeyLine<LinePlace>[] = [];
   #overtakingEndMs: number | null = null;
-  readonly #holderTimer = new WakeableTimer();
+  readonly #timer = new WakeableTimer();
 
   constructor(
     private readonly allLines: ShortLivedMap<string, KeyLine<LinePlace>>,
@@ -94,7 +94,7 @@ export class LinePlace {
     for (const line of this.lines) line.onAcquired(this.waiter);
     this.#setClaimsAndStartOthers(({ hasRival }) => !hasRival);
     if (this.lines.every(({ waiting }) => waiting.length === 0)) return this.leave();
-    this.#holderTimer.start(this.isDropIn ? HOLDER_CLAIM_MS.dropIn : HOLDER_CLAIM_MS.list, null, () => this.leave());
+    this.#timer.start(this.isDropIn ? HOLDER_CLAIM_MS.dropIn : HOLDER_CLAIM_MS.list, null, () => this.leave());
     this.waiter.watchExpiry();
   }
 
@@ -104,7 +104,7 @@ export class LinePlace {
     this.#setClaimsAndStartOthers(() => false);
     this.lines = [];
     this.#handedOver = [];
-    this.#holderTimer.wake('cancelled');
+    this.#timer.wake('cancelled');
   }
 
   #keepClaims(claimed: Set<KeyLine<LinePlace>>, holderIds: readonly string[], callsForAwaitedKey: number): void {
@@ -136,6 +136,7 @@ export class LinePlace {
       if (isClaimed(line)) line.claims.add(this);
       else line.claims.delete(this);
     }
+    if (this.isWaiting) this.#timer.wake('cancelled');
     this.isWaiting = false;
   }
 
@@ -143,12 +144,16 @@ export class LinePlace {
     if (this.lines.some((line) => line.blocks(this))) return false;
     // A later claim would cause a refusal too, and such refusals would double the CPU time of a burst of transfers.
     const burstEndMs = this.arrivalMs + BURST_FRACTION * (performance.now() - this.arrivalMs);
-    const isOvertaken = this.lines.some((line) => line.blocks(this, burstEndMs));
-    if (isOvertaken && idleClockMs() < (this.#overtakingEndMs ??= idleClockMs() + OVERTAKING_MS)) return false;
+    const isOvertaken = this.lines.some((line) => line.isCrowded && line.blocks(this, burstEndMs));
+    if (isOvertaken && idleClockMs() < (this.#overtakingEndMs ??= idleClockMs() + OVERTAKING_MS)) {
+      // The later call may be waiting for a slow holder, and then no change of claims would start this one in time.
+      this.#timer.wake('cancelled');
+      this.#timer.start(OVERTAKING_MS, null, (reason) => reason === 'timeout' && this.#tryStart());
+      return false;
+    }
     this.start();
-    this.#handedOver = this.lines.filter(
-      ({ callCount, waiting, latestHolder }) => callCount === waiting.length + 1 && latestHolder?.hasLeft === true,
-    );
+    const released = this.lines.filter(({ latestHolder }) => latestHolder?.hasLeft === true);
+    this.#handedOver = released.filter(({ callCount, waiting }) => callCount === waiting.length + 1);
     return true;
   }
 }

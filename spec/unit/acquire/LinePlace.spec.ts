@@ -71,6 +71,25 @@ describe('A place in the lines of several keys', () => {
     });
   }
 
+  it('is not overtaken on a key without a crowd', () => {
+    const [first, next] = formLine();
+    join(['c']);
+    first.leave();
+
+    expect(next.place.isWaiting).to.equal(false);
+  });
+
+  it('keeps one timer while it is being overtaken, and none once it has started', () => {
+    const [first, next] = formLine();
+    const later = [1, 2, 3, 4, 5, 6].map(() => join(['c']));
+    first.leave();
+    join(['a']).leave();
+    expect([next.place.isWaiting, clock.countTimers()]).to.deep.equal([true, 1]);
+    for (const each of later) each.leave();
+
+    expect([next.place.isWaiting, clock.countTimers()]).to.deep.equal([false, 0]);
+  });
+
   it('does not wait behind calls that a test has abandoned with its fake timers', () => {
     formLine();
     clock.restore();

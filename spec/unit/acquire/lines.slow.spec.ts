@@ -289,6 +289,22 @@ describe('Calls for overlapping lists of keys', () => {
     for (let count = 0; count < 5; count += 1) await expectAll([call(['a', 'b'])], 'served', 1_800);
   });
 
+  for (const [holder, laterCount] of [
+    ['remote', 5],
+    ['local', 1],
+  ] as const) {
+    it(`stay ahead of ${laterCount} later calls of their burst that wait for a ${holder} holder`, async () => {
+      void call(payment('a'), 800, PATIENT, holder === 'local' ? lock : other);
+      await masters.advance(20);
+      void pay(10, 20);
+      const earlier = call(['shop', 'a']);
+      await masters.advance(10);
+      void times(laterCount, () => call(payment('a'), 2_000));
+
+      await expectAll([earlier], 'served', 1_000);
+    });
+  }
+
   it('keep their order of arrival when they come from a local queue', async () => {
     void pay(10, 20);
     const equal = times(10, () => (void pay(3, 20), call(['shop', 'regular'], 20)));
