@@ -18,7 +18,7 @@ const MINOR_KEY_FRACTION = 0.25;
 
 /** The calls that arrive in this first part of a call's wait belong to its burst, and may overtake it. */
 const BURST_FRACTION = 0.1;
-/** They may do so for this much idle time, or a transfer between two busy accounts would wait for the whole burst. */
+/** They may do so for one to two times this idle time. Without a limit, a transfer could wait for its whole burst. */
 const OVERTAKING_MS = 100;
 
 export class LinePlace {
