@@ -45,7 +45,7 @@ export class KeyLine<Place extends { readonly waiter: LocalWaiter; readonly arri
 
   /** A call from its local queue goes ahead of later ones, or equal lists would each wait for a whole line. */
   add(place: Place): void {
-    // The calls ahead now ask for this one too, so they must end their backoff.
+    // A call in line does not poll, so the calls ahead end their backoff, or it would notice a silent release late.
     if (this.waiting.length === 0) for (const { waiter } of this.claims) waiter.wake('recheck');
     const indexAhead = this.waiting.findLastIndex(({ waiter }) => waiter.arrival < place.waiter.arrival);
     this.waiting.splice(indexAhead + 1, 0, place);

@@ -18,7 +18,7 @@ const MINOR_KEY_FRACTION = 0.25;
 
 /** The calls that arrive in this first part of a call's wait belong to its burst, and may overtake it. */
 const BURST_FRACTION = 0.1;
-/** They may do so for one to two times this idle time. Without a limit, a transfer could wait for its whole burst. */
+/** Overtaking ends after this much idle time, or at most twice that, so that no transfer waits for a whole burst. */
 const OVERTAKING_MS = 100;
 
 export class LinePlace {
@@ -56,7 +56,7 @@ export class LinePlace {
 
   /** The latest time at which none of the keys was known to stay with its holder, on the monotonic clock. */
   get lastProgressMs(): number {
-    // The refusal of a key that no call asks for may be out of date. Only a crowd is likely to bring newer ones.
+    // A key that no call asks for may be free by now, so its last refusal counts only if a crowd wants the key.
     const observed = this.lines.filter(({ claims, isCrowded }) => claims.size > 0 || isCrowded);
     return observed.reduce((ms, line) => Math.min(ms, line.stuckSinceMs), performance.now());
   }
@@ -142,7 +142,7 @@ export class LinePlace {
 
   #tryStart(): boolean {
     if (this.lines.some((line) => line.blocks(this))) return false;
-    // A later claim would cause a refusal too, and such refusals would double the CPU time of a burst of transfers.
+    // The masters would refuse a key that a later call has. In a burst of transfers, such refusals double the CPU time.
     const burstEndMs = this.arrivalMs + BURST_FRACTION * (performance.now() - this.arrivalMs);
     const isOvertaken = this.lines.some((line) => line.isCrowded && line.blocks(this, burstEndMs));
     if (isOvertaken && idleClockMs() < (this.#overtakingEndMs ??= idleClockMs() + OVERTAKING_MS)) {

@@ -30,7 +30,7 @@ export async function waitInLine({ place, budget, cancellation, roundTripMs }: C
     const extendedMs = budget.localQueueDeadlineMs(place.lastProgressMs, true, roundTripMs);
     if (extendedMs <= endMs) return budget.leaveLine(0);
     const mustAsk = !hasAsked && budget.isDefaultWait && place.lines.some((line) => !line.isCrowded);
-    // The attempt is announced at once, or hundreds of calls that wake together after a stall would all make one.
+    // The lines record the attempt now, or hundreds of calls that wake together after a stall would each send one.
     if (mustAsk && !place.isPollRedundant) return place.lines.forEach(({ clock }) => clock.beforeAttempt());
     endMs = extendedMs;
   }
