@@ -1,0 +1,233 @@
+import { expect } from 'chai';
+import sinon from 'sinon';
+import { LinePlace } from '../../../../lib/acquire/lines/LinePlace';
+import type { LocalWaiter } from '../../../../lib/acquire/queues/LocalQueue';
+import { LocalQueues } from '../../../../lib/acquire/queues/LocalQueues';
+import { RetrySchedule } from '../../../../lib/acquire/retries/RetrySchedule';
+import { waitInLine } from '../../../../lib/acquire/lines/waitInLine';
+import type { FailedAttempt } from '../../../../lib/quorum/QuorumLock';
+import { budgetOf } from '../../../support/budgets';
+import { TIMERS } from '../../../support/fakeTimers';
+
+type Call = LocalWaiter & { place: LinePlace };
+
+describe('A place in the lines of several keys', () => {
+  let clock: sinon.SinonFakeTimers;
+  let queues: LocalQueues;
+  const installClock = (): void => void (clock = sinon.useFakeTimers({ toFake: [...TIMERS, 'performance'] }));
+  beforeEach(() => {
+    installClock();
+    queues = new LocalQueues();
+  });
+  afterEach(() => clock.restore());
+
+  function join(keys: string[], isDropIn = false): Call {
+    const waiter = queues.join(keys, undefined, true);
+    new LinePlace(queues.keyLines.linesFor(keys, 100), waiter, performance.now(), isDropIn ? 'drop-in' : 'list');
+    return waiter as Call;
+  }
+
+  /** Returns a call for `a` and `b` that has the only claim, and one for `a` and `c` that waits behind it. */
+  function formLine(isDropIn = false): [first: Call, next: Call] {
+    const earlier = [1, 2, 3].map(() => join(['a']));
+    const calls: [Call, Call] = [join(['a', 'b'], isDropIn), join(['a', 'c'])];
+    for (const each of earlier) each.leave();
+    return calls;
+  }
+
+  /** @param fingerprint the holders of the call's keys, of which it waits for `h` */
+  function refuse({ place }: Call, fingerprint: string, isReserving = false): void {
+    const vote = { kind: 'taken', holderId: 'h', position: 0, fingerprint };
+    place.onFailed({ kind: 'taken', masterVotes: [{ vote }] } as unknown as FailedAttempt, {
+      waitQueue: 'subscribed',
+      isReserving,
+    });
+  }
+
+  it('waits behind a waiting call, even if the crowd has gone', () => {
+    formLine();
+
+    expect(join(['a']).place.isWaiting).to.equal(true);
+  });
+
+  for (const [delayMs, idleFraction, expectedTurns] of [
+    [0, 1, 10],
+    [0, 0.5, 20],
+    [90, 1, 10],
+    [110, 1, 0],
+  ] as const) {
+    it(`loses ${expectedTurns} turns of ${10 * idleFraction} idle ms to a batch that arrives after ${delayMs} ms`, () => {
+      const readTiming = (): object => ({ idleTime: idleFraction * performance.now() });
+      Object.defineProperty(performance, 'nodeTiming', { get: readTiming, configurable: true });
+      const earlier = ['a', 'a', 'a', 'a', 'b', 'b', 'b', 'b'].map((key) => join([key]));
+      const { place } = join(['a', 'b']);
+      clock.tick(delayMs);
+      const batch = Array.from({ length: 60 }, (_, index) => join([index % 2 === 0 ? 'a' : 'b']));
+      clock.tick(1_000 - delayMs);
+      for (const each of earlier) each.leave();
+      let turns = 0;
+      while (place.isWaiting && turns < batch.length) {
+        clock.tick(10);
+        batch[turns++]?.leave();
+      }
+
+      expect(turns).to.equal(expectedTurns);
+    });
+  }
+
+  it('is not overtaken on a key without a crowd', () => {
+    const [first, next] = formLine();
+    join(['c']);
+    first.leave();
+
+    expect(next.place.isWaiting).to.equal(false);
+  });
+
+  it('keeps one timer while it is being overtaken, and none once it has started', () => {
+    const [first, next] = formLine();
+    const later = [1, 2, 3, 4, 5, 6].map(() => join(['c']));
+    first.leave();
+    join(['a']).leave();
+    expect([next.place.isWaiting, clock.countTimers()]).to.deep.equal([true, 1]);
+    for (const each of later) each.leave();
+
+    expect([next.place.isWaiting, clock.countTimers()]).to.deep.equal([false, 0]);
+  });
+
+  it('does not wait behind calls that a test has abandoned with its fake timers', () => {
+    formLine();
+    clock.restore();
+    installClock();
+
+    expect(join(['a']).place.isWaiting).to.equal(false);
+  });
+
+  for (const isReserving of [true, false]) {
+    it(`${isReserving ? 'keeps its claim to a key that it reserves' : 'gives up its claim to a free key'}`, () => {
+      const [first, next] = formLine();
+      refuse(first, ',h', isReserving);
+
+      expect(next.place.isWaiting).to.equal(isReserving);
+    });
+  }
+
+  it('lets only one call follow if most of the line wants the key that it was refused', () => {
+    const [first] = formLine();
+    const third = join(['a']);
+    refuse(first, ',h');
+
+    expect(third.place.isWaiting).to.equal(true);
+  });
+
+  it('lets all calls ask after an attempt without a quorum', () => {
+    const [first] = formLine();
+    const third = join(['a']);
+    first.place.onFailed({ kind: 'no-quorum', masterVotes: [] }, { waitQueue: 'subscribed', isReserving: false });
+
+    expect(third.place.isWaiting).to.equal(false);
+  });
+
+  it('stays in line if an attempt out of turn finds only the crowded key held', () => {
+    [1, 2, 3, 4].forEach(() => join(['a']));
+    const last = join(['a', 'b']);
+    refuse(last, 'h,');
+
+    expect(last.place.isWaiting).to.equal(true);
+  });
+
+  it('learns from the call ahead since when a key has stayed with its holder', () => {
+    const [first, next] = formLine();
+    const progressAfter = (fingerprint: string): number => {
+      refuse(first, fingerprint);
+      clock.tick(100);
+      return next.place.lastProgressMs;
+    };
+
+    expect([progressAfter('h,'), progressAfter('h,')]).to.deep.equal([0, 0]);
+    first.queue.onProgress();
+    expect([progressAfter('h,'), progressAfter(',h')]).to.deep.equal([200, 400]);
+  });
+
+  for (const [isDropIn, claimMs] of [
+    [false, 100],
+    [true, 10],
+  ] as const) {
+    it(`lets the next call ask ${claimMs} ms after a grant to ${isDropIn ? 'the drop-in class' : 'a list'}`, async () => {
+      const [first, next] = formLine(isDropIn);
+      const lease = { remaining: () => 1_000, watchExpiry: sinon.spy(), verify: async () => {} };
+      first.onAcquired(lease);
+      await clock.tickAsync(claimMs - 1);
+      expect(next.place.isWaiting).to.equal(true);
+      await clock.tickAsync(3);
+
+      expect(next.place.isWaiting).to.equal(false);
+      expect(lease.watchExpiry.callCount).to.equal(1);
+    });
+  }
+
+  it('finds a poll redundant only in a crowd that has just asked', () => {
+    const { place } = join(['a']);
+    place.beforeAttempt(0);
+    expect(place.isPollRedundant).to.equal(false);
+    [1, 2, 3, 4].forEach(() => join(['a']));
+    expect(place.isPollRedundant).to.equal(true);
+    clock.tick(1);
+
+    expect(place.isPollRedundant).to.equal(false);
+  });
+
+  it('still polls for its own key while a crowd asks for the other one', () => {
+    [1, 2, 3].forEach(() => join(['a']));
+    const call = join(['a', 'b']);
+    refuse(call, ',h');
+    join(['a']).place.beforeAttempt(0);
+
+    expect(call.place.isPollRedundant).to.equal(false);
+  });
+
+  it('asks out of turn alone if many calls wake together', async () => {
+    formLine();
+    let askingCount = 0;
+    for (let index = 0; index < 20; index += 1) {
+      const call = join(['a', `users/${index}`]);
+      const cancellation = { sleep: (ms: number) => call.sleep(ms, null), throwIfCancelled() {} } as never;
+      const waiting = waitInLine({
+        place: call.place,
+        budget: budgetOf(null),
+        cancellation,
+        roundTripMs: 0,
+        attemptCount: 0,
+      });
+      void waiting.then(() => (askingCount += 1));
+    }
+    clock.tick(350);
+    await clock.tickAsync(0);
+
+    expect(askingCount).to.equal(1);
+  });
+
+  it('counts a skipped poll as a backlog, and skips none at its timeout', () => {
+    const schedule = new RetrySchedule(budgetOf(500));
+    const onBacklog = sinon.spy(schedule.budget, 'onBacklog');
+
+    expect([schedule.skipDueRetry(0), onBacklog.called]).to.deep.equal([true, true]);
+    clock.tick(500);
+    expect(schedule.skipDueRetry(0)).to.equal(false);
+  });
+
+  it('spends its retries in one sleep if a test has faked the timers but not the clock', async () => {
+    const [, { place }] = formLine();
+    place.beforeAttempt(0);
+    const sleep = sinon.spy(async () => (clock.tick(1), 'timeout'));
+    const budget = budgetOf(5_000, { retriesAreSet: true });
+    await waitInLine({
+      place,
+      budget,
+      cancellation: { sleep, throwIfCancelled() {} } as never,
+      roundTripMs: 0,
+      attemptCount: 0,
+    });
+
+    expect([sleep.callCount, budget.canRetry]).to.deep.equal([1, false]);
+  });
+});
