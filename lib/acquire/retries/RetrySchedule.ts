@@ -24,8 +24,7 @@ interface RetryHints {
 }
 
 export class RetrySchedule {
-  /** When the scheduled retry is due, on the monotonic clock. */
-  nextAttemptMs = 0;
+  #nextAttemptMs = 0;
   readonly #backoff: RetryBackoff;
   /**
    * How long the call expected to wait for its turn when the last retry was scheduled. 0 if it must not skip retries.
@@ -34,6 +33,11 @@ export class RetrySchedule {
 
   constructor(readonly budget: CallBudget) {
     this.#backoff = new RetryBackoff(budget.options);
+  }
+
+  /** When the scheduled retry is due, on the monotonic clock. */
+  get nextAttemptMs(): number {
+    return this.#nextAttemptMs;
   }
 
   /** An upper bound for the delay that follows the next attempt. */
@@ -60,14 +64,14 @@ export class RetrySchedule {
     const delayMs = waitsForEndOfOutage ? Infinity : this.#backoff.nextDelayMs();
     const spareMs = Math.min(this.#untilTurnMs, announcedMs) - delayMs;
     const skippedMs = hasProgress ? this.#skipRetries(spareMs, attemptMs) : 0;
-    this.nextAttemptMs = this.budget.retryTimeMs(performance.now() + delayMs + skippedMs);
+    this.#nextAttemptMs = this.budget.retryTimeMs(performance.now() + delayMs + skippedMs);
     return true;
   }
 
   /** Brings the next retry forward to one base delay from now, because the call may have missed a notification. */
   resetBackoff(): void {
     this.#backoff.reset();
-    this.nextAttemptMs = this.budget.retryTimeMs(performance.now() + this.#backoff.nextDelayMs(), this.nextAttemptMs);
+    this.#nextAttemptMs = this.budget.retryTimeMs(performance.now() + this.#backoff.nextDelayMs(), this.#nextAttemptMs);
   }
 
   /** Lets the retry that is due take as long as a real one, without sending it. Returns false for the last retries. */
@@ -76,7 +80,7 @@ export class RetrySchedule {
     this.budget.onBacklog();
     const retryMs = Math.min(attemptMs, BUSY_ALLOWANCE_MS) + this.#backoff.nextDelayMs();
     // Without a real sleep, a call with no delay would spin, and the reply that ends the skipping would never be read.
-    this.nextAttemptMs = this.budget.retryTimeMs(performance.now() + Math.max(1, retryMs));
+    this.#nextAttemptMs = this.budget.retryTimeMs(performance.now() + Math.max(1, retryMs));
     return true;
   }
 

@@ -4,10 +4,11 @@ import { LinePlace } from '../../../../lib/acquire/lines/LinePlace';
 import type { LocalWaiter } from '../../../../lib/acquire/queues/LocalQueue';
 import { LocalQueues } from '../../../../lib/acquire/queues/LocalQueues';
 import { RetrySchedule } from '../../../../lib/acquire/retries/RetrySchedule';
-import { waitInLine } from '../../../../lib/acquire/lines/waitInLine';
+import { sleepInLine } from '../../../../lib/acquire/lines/waitInLine';
 import type { FailedAttempt } from '../../../../lib/quorum/QuorumLock';
 import { budgetOf } from '../../../support/budgets';
 import { TIMERS } from '../../../support/fakeTimers';
+import { FakeLease } from '../../../support/localWaiters';
 
 type Call = LocalWaiter & { place: LinePlace };
 
@@ -165,6 +166,16 @@ describe('A place in the lines of several keys', () => {
     });
   }
 
+  it("leaves no timer of a holder's claim behind when the session is closed", async () => {
+    const [first, next] = formLine();
+    first.onAcquired(new FakeLease(1_000));
+    next.leave();
+    expect(clock.countTimers()).to.equal(1);
+    await queues.close();
+
+    expect([clock.countTimers(), queues.keyLines.size]).to.deep.equal([0, 0]);
+  });
+
   it('finds a poll redundant only in a crowd that has just asked', () => {
     const { place } = join(['a']);
     place.beforeAttempt(0);
@@ -191,7 +202,7 @@ describe('A place in the lines of several keys', () => {
     for (let index = 0; index < 20; index += 1) {
       const call = join(['a', `users/${index}`]);
       const cancellation = { sleep: (ms: number) => call.sleep(ms, null), throwIfCancelled() {} } as never;
-      const waiting = waitInLine({
+      const waiting = sleepInLine({
         place: call.place,
         budget: budgetOf(null),
         cancellation,
@@ -220,7 +231,7 @@ describe('A place in the lines of several keys', () => {
     place.beforeAttempt(0);
     const sleep = sinon.spy(async () => (clock.tick(1), 'timeout'));
     const budget = budgetOf(5_000, { retriesAreSet: true });
-    await waitInLine({
+    await sleepInLine({
       place,
       budget,
       cancellation: { sleep, throwIfCancelled() {} } as never,

@@ -145,7 +145,7 @@ describe('ReleaseListener', () => {
     const { queue } = queues.join(['b', 'a']);
     const entry = listener.buildQueueEntry(queue, fakeSchedule(), new KeyReservations(true));
     expect(entry.waiterId).to.match(/^[+][\w-]{23} us$/);
-    queue.mayBeInWaitQueue = true;
+    queue.onJoinedWaitQueues();
     listener.leaveWaitQueues(queue, ['b', 'a']);
     expect(leaveWaitQueues.calledOnceWithExactly(match.array, entry.waiterId)).to.equal(true);
   });
@@ -155,7 +155,7 @@ describe('ReleaseListener', () => {
     const listener = createListener([true, true, false], {}, 'unavailable');
     const giveUp = (key: string): void => {
       const waiter = queues.join([key]);
-      waiter.queue.mayBeInWaitQueue = true;
+      waiter.queue.onJoinedWaitQueues();
       waiter.leave();
       listener.leaveWaitQueues(waiter.queue, [key]);
     };

@@ -12,7 +12,7 @@ describe('The timeout of a call in a process that was busy for 300 ms and idle f
     const timing = { idleTime: 0 };
     Object.defineProperty(performance, 'nodeTiming', { value: timing });
     clock.tick(5_000);
-    const budget = new CallBudget(BUDGET_OPTIONS, { sinceMs: Infinity }, 1_000, undefined, pausesInBacklog);
+    const budget = new CallBudget(BUDGET_OPTIONS, { sinceMs: Infinity }, { timeoutMs: 1_000, pausesInBacklog });
     if (hasMetBacklog) budget.onBacklog();
     clock.tick(800);
     timing.idleTime = 500;

@@ -265,7 +265,7 @@ describe('A process whose masters keep answering later than node_timeout', () =>
     const join = spy(localQueues, 'join');
     await masters.run(semaphore.acquire());
 
-    expect(join.firstCall.returnValue.unansweredSinceMs).to.equal(Infinity);
+    expect(join.firstCall.returnValue.unansweredMs).to.equal(0);
   });
 
   it('keeps following the suggestions for a free permit if simultaneous calls collide', async () => {

@@ -1,0 +1,15 @@
+import type { AcquireCall } from '../AcquireCall';
+import { LinePlace } from './LinePlace';
+
+/**
+ * Gives a call a place in the line of each of its keys.
+ *
+ * @returns null if the call needs no place, because its local queue already orders it, or because it may not wait
+ */
+export function joinLines({ session, request, budget, waiter }: AcquireCall): LinePlace | null {
+  const isDropIn = request.waitPolicy.dropIn !== undefined;
+  if (request.keys.length === 1 && !isDropIn) return null;
+  if (!budget.canRetry) return null;
+  const lines = session.localQueues.keyLines.linesFor(session.redisKeys(request.keys), budget.options.retryTimeoutMs);
+  return new LinePlace(lines, waiter, budget.createdMs, isDropIn ? 'drop-in' : 'list');
+}
