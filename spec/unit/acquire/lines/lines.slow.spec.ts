@@ -185,6 +185,26 @@ describe('Calls for overlapping lists of keys', () => {
       await expectAll(calls, 'LOCK_TIMEOUT', 2_000);
     });
 
+    describe('for a popular product of a busy shop', () => {
+      const order = (product: string, holdMs: number): Promise<Ending> =>
+        call(['shop', product, `orders/${customerCount++}`], holdMs, DEFAULT_WAIT);
+      const keepShopBusy = (holdMs: number): void => keepBusy(22, () => order(`products/${customerCount}`, holdMs));
+      const orderSteadily = (count: number, product: string, holdMs: number): Promise<Ending>[] =>
+        times(count, (index) => sleep(80 * index).then(() => order(product, holdMs)));
+
+      for (const product of ['products/tea', 'wares/tea']) {
+        it(`do not pile up while "${product}" is held on only two of three masters`, async () => {
+          [lock, other] = [await masters.open(), await masters.open()];
+          await masters.run(other.acquireLock(null, product, GUARD_MS, 0));
+          await masters.advance(50);
+          masters.at(0).keyspace.delete(product);
+          keepShopBusy(30);
+
+          await expectAll(orderSteadily(100, product, 30).slice(50, 85), 'LOCK_TIMEOUT', 1_500);
+        });
+      }
+    });
+
     it('wait on in a moving line if their own key was refused to another call, but is free by now', async () => {
       void call(['regular'], 500, PATIENT, other);
       await masters.advance(20);
