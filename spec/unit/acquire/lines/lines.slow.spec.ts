@@ -193,6 +193,14 @@ describe('Calls for overlapping lists of keys', () => {
         times(count, (index) => sleep(80 * index).then(() => order(product, holdMs)));
 
       for (const product of ['products/tea', 'wares/tea']) {
+        it(`are served again once "${product}" has been released`, async () => {
+          void call([product], 4_000, PATIENT, other);
+          await masters.advance(50);
+          keepShopBusy(30);
+
+          await expectAll(orderSteadily(100, product, 30).slice(65), 'served', 5_000);
+        });
+
         it(`do not pile up while "${product}" is held on only two of three masters`, async () => {
           [lock, other] = [await masters.open(), await masters.open()];
           await masters.run(other.acquireLock(null, product, GUARD_MS, 0));
