@@ -44,7 +44,10 @@ export const ACQUIRE_MUTEX = {
   ...defineScript(LUA.acquireMutex),
   memoryId: 'e5869df49a01ffad316c4d18a0b68f5b3adbd150',
 };
-export const ACQUIRE_MULTI = defineScript(LUA.acquireMulti);
+export const ACQUIRE_MULTI = {
+  ...defineScript(LUA.acquireMulti),
+  memoryId: 'd6dc68568605c966eeb6113c58db26ce3d2a6851',
+};
 export const ACQUIRE_READER = defineScript(LUA.acquireReader);
 export const ACQUIRE_PERMIT = defineScript(LUA.acquirePermit);
 

@@ -77,7 +77,8 @@ end
 -- Choose the awaited key: the first held key without readers, or else the first held key. A queued writer blocks new
 -- readers, which would be for nothing while the caller still lacks another key.
 include('describeHolder')
-local awaited, remainingMs, neverExpires, fingerprints = nil, 0, false, {}
+local awaited, owner, willNotify
+local remainingMs, neverExpires, fingerprints = 0, false, {}
 for i, key in ipairs(KEYS) do
   local holder = holders[i]
   fingerprints[i] = ''
@@ -85,16 +86,19 @@ for i, key in ipairs(KEYS) do
     local keyTtlMs = redis.call('pttl', key)
     neverExpires = neverExpires or keyTtlMs == -1
     remainingMs = math.max(remainingMs, keyTtlMs)
-    -- There may be hundreds of keys, so the first reader stands for all readers here.
-    fingerprints[i] = isReservation(holder) and RESERVED_PREFIX or holderIdOf(holder)
-    if not awaited or isReaderToken(holders[awaited]) and not isReaderToken(holder) then awaited = i end
+    -- A key is described in the same way whether or not it is awaited, or the caller would see a change of holder.
+    local keyHolderId, keyOwner, fingerprint, keyWillNotify = describeHolder(key, holder)
+    fingerprints[i] = fingerprint or keyHolderId
+    if not awaited or isReaderToken(holders[awaited]) and not isReaderToken(holder) then
+      awaited = i
+      owner = keyOwner
+      willNotify = keyWillNotify
+    end
   end
 end
 
 include('failOnReplica')
 failOnReplica(KEYS[awaited])
-local _, owner, fingerprint, willNotify = describeHolder(KEYS[awaited], holders[awaited])
-fingerprints[awaited] = fingerprint or fingerprints[awaited]
 -- Among readers, the first one counts as the holder, so that the caller can recognize a slow reader too.
 local isReserved = isReservation(holders[awaited])
 local holderId = isReserved and '' or holderIdOf(holders[awaited])

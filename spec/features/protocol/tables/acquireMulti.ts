@@ -84,7 +84,7 @@ export const ACQUIRE_MULTI_ROWS: readonly Row[] = [
     rule: 'prefers to wait for a key without readers, so that it blocks no new readers',
     before: { a: TWO_READERS, b: text(THEIRS) },
     call: wait(),
-    reply: ['taken', TTL, 0, THEIR_ID, OWNER, `${holderIdOf(READER_A)},${THEIR_ID},`],
+    reply: ['taken', TTL, 0, THEIR_ID, OWNER, `2 ${holderIdSum(READER_A, READER_B)},${THEIR_ID},`],
     after: { a: TWO_READERS, b: text(THEIRS), ...waiting([US], 'b') },
   },
   {

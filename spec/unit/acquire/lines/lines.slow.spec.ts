@@ -210,6 +210,24 @@ describe('Calls for overlapping lists of keys', () => {
 
           await expectAll(orderSteadily(100, product, 30).slice(50, 85), 'LOCK_TIMEOUT', 1_500);
         });
+
+        for (const [readerCount, ttl] of [
+          [2, GUARD_MS],
+          [3, 600],
+          [40, GUARD_MS],
+        ] as const) {
+          it(`do not pile up while ${readerCount} readers with a TTL of ${ttl} ms hold "${product}"`, async () => {
+            const read = (): Promise<void> =>
+              other.readWriteLock(product, { ttl }).read.withLock(() => sleep(2 * GUARD_MS));
+            for (let count = 0; count < readerCount; count += 1) {
+              void endingOf(read());
+              await masters.advance(70);
+            }
+            keepShopBusy(60);
+
+            await expectAll(orderSteadily(100, product, 60).slice(50, 85), 'LOCK_TIMEOUT', 1_500);
+          });
+        }
       }
     });
 
