@@ -95,6 +95,18 @@ describe('A place in the lines of several keys', () => {
     expect([next.place.isWaiting, clock.countTimers()]).to.deep.equal([false, 0]);
   });
 
+  it('is overtaken for 100 ms in all, even if the claims change just before their end', async () => {
+    const [first, next] = formLine();
+    [1, 2, 3, 4, 5, 6].forEach(() => join(['c']));
+    first.leave();
+    await clock.tickAsync(90);
+    next.place.tryStart();
+    expect(next.place.isWaiting).to.equal(true);
+    await clock.tickAsync(13);
+
+    expect(next.place.isWaiting).to.equal(false);
+  });
+
   it('does not wait behind calls that a test has abandoned with its fake timers', () => {
     formLine();
     clock.restore();
