@@ -2,6 +2,7 @@
 import { expect } from 'chai';
 import sinon from 'sinon';
 import type { RedisLock } from '../../../../lib';
+import { LocalWaiter } from '../../../../lib/acquire/queues/LocalQueue';
 import { LIFECYCLE } from '../../../../lib/api/internalMembers';
 import { RoundTrips } from '../../../../lib/master/connection/RoundTrips';
 import { Rounds } from '../../../../lib/quorum/Rounds';
@@ -403,6 +404,16 @@ describe('Calls for overlapping lists of keys', () => {
       await expectAll(times(12, () => [order(), call(payment(nested, 'shop'), 150)]).flat(), 'served', 7_000);
     });
   }
+
+  it('do not wake all earlier calls for each new one without notifications', async () => {
+    lock = await masters.open({ notify: false }, 1);
+    await holdElsewhere('shop');
+    const wake = sandbox.spy(LocalWaiter.prototype, 'wake');
+    void pay(200);
+    await masters.advance(0);
+
+    expect(wake.callCount).to.be.within(200, 3 * 200);
+  });
 
   for (const retryMs of [1, 100]) {
     it(`keep their timeout without notifications, with a retry_timeout of ${retryMs}`, async () => {
