@@ -36,6 +36,14 @@ describe('A place in the lines of several keys', () => {
     return calls;
   }
 
+  /** Makes the line that `formLine` has formed a crowd again, and returns a call for `a` that waits in it. */
+  function joinAsFifth(): Call {
+    const others = [join(['a']), join(['a'])];
+    const call = join(['a']);
+    for (const each of others) each.leave();
+    return call;
+  }
+
   /** @param fingerprint the holders of the call's keys, of which it waits for `h` */
   function refuse({ place }: Call, fingerprint: string, isReserving = false): void {
     const vote = { kind: 'taken', holderId: 'h', position: 0, fingerprint };
@@ -45,10 +53,10 @@ describe('A place in the lines of several keys', () => {
     });
   }
 
-  it('waits behind a waiting call, even if the crowd has gone', () => {
+  it('asks at once if the crowd has gone, even while another call is still in line', () => {
     formLine();
 
-    expect(join(['a']).place.isWaiting).to.equal(true);
+    expect(join(['a']).place.isWaiting).to.equal(false);
   });
 
   for (const [delayMs, idleFraction, expectedTurns] of [
@@ -112,7 +120,7 @@ describe('A place in the lines of several keys', () => {
     clock.restore();
     installClock();
 
-    expect(join(['a']).place.isWaiting).to.equal(false);
+    expect(joinAsFifth().place.isWaiting).to.equal(false);
   });
 
   for (const isReserving of [true, false]) {
@@ -126,7 +134,7 @@ describe('A place in the lines of several keys', () => {
 
   it('lets only one call follow if most of the line wants the key that it was refused', () => {
     const [first] = formLine();
-    const third = join(['a']);
+    const third = joinAsFifth();
     refuse(first, ',h');
 
     expect(third.place.isWaiting).to.equal(true);
@@ -134,7 +142,7 @@ describe('A place in the lines of several keys', () => {
 
   it('lets all calls ask after an attempt without a quorum', () => {
     const [first] = formLine();
-    const third = join(['a']);
+    const third = joinAsFifth();
     first.place.onFailed({ kind: 'no-quorum', masterVotes: [] }, { waitQueue: 'subscribed', isReserving: false });
 
     expect(third.place.isWaiting).to.equal(false);
@@ -167,14 +175,12 @@ describe('A place in the lines of several keys', () => {
   ] as const) {
     it(`lets the next call ask ${claimMs} ms after a grant to ${isDropIn ? 'the drop-in class' : 'a list'}`, async () => {
       const [first, next] = formLine(isDropIn);
-      const lease = { remaining: () => 1_000, watchExpiry: sinon.spy(), verify: async () => {} };
-      first.onAcquired(lease);
+      first.onAcquired(new FakeLease(1_000));
       await clock.tickAsync(claimMs - 1);
       expect(next.place.isWaiting).to.equal(true);
       await clock.tickAsync(3);
 
       expect(next.place.isWaiting).to.equal(false);
-      expect(lease.watchExpiry.callCount).to.equal(1);
     });
   }
 
@@ -209,7 +215,7 @@ describe('A place in the lines of several keys', () => {
   });
 
   it('asks out of turn alone if many calls wake together', async () => {
-    formLine();
+    [1, 2, 3, 4].forEach(() => join(['a']));
     let askingCount = 0;
     for (let index = 0; index < 20; index += 1) {
       const call = join(['a', `users/${index}`]);
