@@ -76,9 +76,9 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'a lock is released before the end of keepFor',
-    file: 'lib/quorum/Rounds.ts',
-    text: 'quorumLock.limitTtl(ttlMs) + driftMs',
-    replacement: 'quorumLock.limitTtl(ttlMs) - driftMs',
+    file: 'lib/quorum/QuorumLock.ts',
+    text: 'this.limitTtl(ttlMs) + driftMs',
+    replacement: 'this.limitTtl(ttlMs) - driftMs',
     spec: 'spec/unit/lease/storedLocks.spec.ts',
     title: 'is shortened to its keepFor',
   },
