@@ -1,5 +1,5 @@
 /** Sets up the libraries for the acquire-and-release measurements. */
-import type { Endpoint } from './Endpoint';
+import { connectionOf, type Endpoint } from './Endpoint';
 import assert from 'node:assert';
 import { join } from 'node:path';
 import { Redis, type RedisOptions } from 'ioredis';
@@ -43,7 +43,8 @@ export async function openLock(
 ): Promise<library.RedisLock> {
   const { RedisLock } = await loadLibrary(version);
   const lock = new RedisLock();
-  lock.configure({ connections: masters.map(({ host, port }) => ({ host, port })), options });
+  const durable = masters.every(({ isDurable }) => isDurable);
+  lock.configure({ connections: masters.map(connectionOf), options: durable ? { durable, ...options } : options });
   await lock.open('bench');
   await waitOnce(lock, masters);
   return lock;
@@ -135,7 +136,7 @@ export function semaphoreMutex(clients: Redis[], key: string, options: LockOptio
 }
 
 export async function connectAll(masters: readonly Endpoint[], options: ClientOptions = {}): Promise<Redis[]> {
-  const clients = masters.map(({ host, port }) => new Redis({ host, port, ...options }));
+  const clients = masters.map((master) => new Redis({ ...connectionOf(master), ...options }));
   await Promise.all(clients.map((client) => client.ping()));
   return clients;
 }

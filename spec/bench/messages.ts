@@ -4,7 +4,7 @@ import type { Endpoint } from './Endpoint';
 /** The library being measured: this one, or the `redlock` package by itself. */
 export const SIDES = ['this library', 'redlock alone'] as const;
 export type Side = (typeof SIDES)[number];
-/** The libraries that are compared without contention, and in their cost to the masters. */
+/** The libraries that are compared without contention, on one busy key, and in their cost to the masters. */
 export const LIBRARIES = [...SIDES, 'redis-semaphore'] as const;
 export type Library = (typeof LIBRARIES)[number];
 /** The HTTP service is also measured with `redlock` on clients that have `enableAutoPipelining`. */
@@ -13,12 +13,24 @@ export type ServiceSide = (typeof SERVICE_SIDES)[number];
 /** The side to which all ratios refer. */
 export const BASELINE: Side = 'redlock alone';
 
+/** A call that is due `afterMs` after the start of a measurement. */
+export interface Arrival {
+  readonly afterMs: number;
+  readonly keys: readonly string[];
+}
+
+export interface Outcome {
+  readonly isServed: boolean;
+  /** The time from when the call was due until it got its lock or gave up. */
+  readonly waitMs: number;
+}
+
 /** What the benchmark asks a worker to do. Times are on the monotonic clock, which all processes share. */
 export type Order =
   /** Closes the previous clients and opens this many new ones, each with its own connections. */
   | {
       readonly kind: 'open';
-      readonly side: Side;
+      readonly side: Library;
       readonly clients: number;
       readonly masters: readonly Endpoint[];
       /** The directory of another version of this library. */
@@ -33,6 +45,14 @@ export type Order =
       readonly fromMs: number;
       readonly deadlineMs: number;
     }
+  /** Starts each call when it is due, whether or not earlier ones have ended. */
+  | {
+      readonly kind: 'serve';
+      readonly arrivals: readonly Arrival[];
+      readonly fromMs: number;
+      readonly holdMs: number;
+      readonly timeoutMs: number;
+    }
   | { readonly kind: 'acquire'; readonly key: string; readonly timeoutMs: number }
   | { readonly kind: 'release'; readonly key: string }
   | { readonly kind: 'close' };
@@ -42,6 +62,7 @@ export interface Replies {
   readonly open: null;
   /** The number of critical sections that the worker completed before the deadline, and its longest wait until then. */
   readonly contend: { readonly sections: number; readonly longestWaitMs: number };
+  readonly serve: readonly Outcome[];
   readonly acquire: { readonly requestedMs: number; readonly heldMs: number };
   /** When the release started. */
   readonly release: number;

@@ -4,7 +4,7 @@ import type { Order } from './messages';
 import type { WorkerProcess } from './WorkerProcess';
 
 /** The delay between the order and its start, so that all processes start together. */
-const LEAD_MS = 100;
+export const LEAD_MS = 100;
 
 let keys = 0;
 

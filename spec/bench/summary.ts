@@ -1,9 +1,11 @@
 /**
- * The `summary` part: the table from which docs/speed.md takes its rows, with the median of several runs for each figure.
+ * Measures the table from which docs/speed.md takes its rows, with the median of several runs for each figure.
  *
  * More rounds cannot replace more runs. How V8 has optimized a process, and on which cores the kernel has placed it and the
  * masters, affects every round of that process alike. So each run has new masters and new processes.
  */
+import { chooseMasterSource } from '../support/masterSource';
+import { BUSY_KEY, type LoadResult, OVERLAPPING_LISTS, runLoad } from './arrivals';
 import { type ContenderProcess, withContenders } from './ContenderProcess';
 import { type Endpoint, endpointsOf } from './Endpoint';
 import { firstLockMs } from './firstLock';
@@ -11,55 +13,48 @@ import { Fleet } from './Fleet';
 import { handOversMs, type Pair } from './handOver';
 import { FEW_LANES, type Figures, figuresOf, interleaved, LANES, median } from './measure';
 import { BASELINE, LIBRARIES, type Library, SERVICE_SIDES, SIDES } from './messages';
+import { type Options, TABLE_PARTS, type TablePart } from './options';
 import { runContest } from './sections';
 import { type ServiceProcess, withServices } from './ServiceProcess';
 import { SummaryTable } from './SummaryTable';
-import { overNetwork, withMasters } from './withMasters';
+import { overNetwork, withMasters, withProductionMasters } from './withMasters';
 import { grow, type WorkerProcess } from './WorkerProcess';
 
 /** A typical round trip within one data center. The titles of the table name it. */
 const DELAY_MS = 0.5;
 const HAND_OVERS_PER_ROUND = 80;
 const BUSY_REQUESTS = 2000;
+const LIGHT_REQUESTS = 300;
 
-/** @param rounds is scaled down for each row, so that a run with the default of 60 takes about three minutes */
-export function benchSummary(runs: number, rounds: number, windowMs: number): Promise<void> {
-  return printTable(runs, async (table) => {
-    for (const size of [1, 3]) await measureService(size, rounds, table);
-    for (const size of [1, 3]) await measureLoneCalls(size, rounds, table);
-    await measureContention(rounds, windowMs, table);
-    await measureMasters(rounds, table);
-  });
-}
+const MEASUREMENTS: Readonly<Record<TablePart, (options: Options, table: SummaryTable) => Promise<void>>> = {
+  service: async (options, table) => {
+    for (const size of [1, 3]) await measureService(size, options, table);
+  },
+  latency: async (options, table) => {
+    for (const size of options.isBrief ? [3] : [1, 3]) await measureLoneCalls(size, options, table);
+  },
+  contention: (options, table) => withMasters(3, (masters) => measureWorkers(endpointsOf(masters), options, table)),
+  arrivals: (_options, table) => measureArrivals(table),
+  masters: measureMasters,
+  production: measureProduction,
+};
 
-/** Only the summary's rows for the HTTP service. */
-export function benchService(runs: number, rounds: number): Promise<void> {
-  return printTable(runs, async (table) => {
-    for (const size of [1, 3]) await measureService(size, rounds, table);
-  });
-}
-
-/** Only the summary's rows for processes that compete for a key. */
-export function benchContention(runs: number, rounds: number, windowMs: number): Promise<void> {
-  return printTable(runs, (table) => measureContention(rounds, windowMs, table));
-}
-
-/** Only the summary's rows for the CPU time of the masters. */
-export function benchMasters(runs: number, rounds: number): Promise<void> {
-  return printTable(runs, (table) => measureMasters(rounds, table));
-}
-
-async function printTable(runs: number, measureRun: (table: SummaryTable) => Promise<void>): Promise<void> {
+/** Prints the table for the selected parts, or nothing if none of them has rows. */
+export async function benchSummary(options: Options): Promise<void> {
+  const { runs } = options;
+  const parts = TABLE_PARTS.filter((part) => options.parts.includes(part));
+  if (parts.length === 0) return;
   const table = new SummaryTable(console.log);
   for (let run = 1; run <= runs; run += 1) {
     console.log(`Run ${run} of ${runs}`);
-    await measureRun(table);
+    for (const part of parts) await MEASUREMENTS[part](options, table);
   }
   console.log(`\n${table.toMarkdown()}`);
 }
 
-async function measureService(size: number, rounds: number, table: SummaryTable): Promise<void> {
+async function measureService(size: number, { rounds, isBrief }: Options, table: SummaryTable): Promise<void> {
   const turns = Math.ceil(rounds / 8);
+  const sides = isBrief ? LIBRARIES : SERVICE_SIDES;
   // On few cores, the rate also depends on the masters and on the load generator. The service's CPU time does so less.
   const measureBusy = async (scenario: 'busyService' | 'networkService', services: readonly ServiceProcess[]) => {
     const cpuTimes = new Map<string, number[]>(services.map(({ name }) => [name, []]));
@@ -76,27 +71,52 @@ async function measureService(size: number, rounds: number, table: SummaryTable)
   };
 
   await withMasters(size, (masters) =>
-    withServices(SERVICE_SIDES, masters, async (services) => {
+    withServices(sides, masters, async (services) => {
       await measureBusy('busyService', services);
-      const light = await interleaved(services, turns, BASELINE, (service) => service.rate(300, FEW_LANES), 1);
+      if (isBrief) return;
+      const light = await interleaved(
+        services,
+        turns,
+        BASELINE,
+        (service) => service.rate(LIGHT_REQUESTS, FEW_LANES),
+        1,
+      );
       table.record('lightService', size, light);
     }),
   );
   await overNetwork(size, DELAY_MS, ({ endpoints }) =>
-    withServices(SERVICE_SIDES, endpoints, (services) => measureBusy('networkService', services)),
+    withServices(sides, endpoints, (services) => measureBusy('networkService', services)),
   );
 }
 
-async function measureLoneCalls(size: number, rounds: number, table: SummaryTable): Promise<void> {
+async function measureProduction({ rounds }: Options, table: SummaryTable): Promise<void> {
+  if ((await chooseMasterSource()).kind !== 'process') {
+    console.log('  The rows with TLS and disk are skipped, because they cannot use REDIS_MASTERS or Docker Compose.');
+    return;
+  }
+  const turns = Math.ceil(rounds / 15);
+  await withProductionMasters(3, (masters) =>
+    withServices(LIBRARIES, masters, async (services) => {
+      const rates = (requests: number, inFlight: number): Promise<readonly Figures[]> =>
+        interleaved(services, turns, BASELINE, (service) => service.rate(requests, inFlight), 1);
+      table.record('busyProduction', 3, await rates(BUSY_REQUESTS, LANES));
+      table.record('lightProduction', 3, await rates(LIGHT_REQUESTS, FEW_LANES));
+    }),
+  );
+}
+
+async function measureLoneCalls(size: number, { rounds, isBrief }: Options, table: SummaryTable): Promise<void> {
   const turns = Math.ceil(rounds / 4);
   const times = (contenders: readonly ContenderProcess[], pairs: number) =>
     interleaved(contenders, turns, BASELINE, (contender) => contender.sequential(pairs), turns);
 
-  await withMasters(size, (masters) =>
-    withContenders(LIBRARIES, masters, async (contenders) => {
-      table.record('loopbackTime', size, await times(contenders, 50));
-    }),
-  );
+  if (!isBrief) {
+    await withMasters(size, (masters) =>
+      withContenders(LIBRARIES, masters, async (contenders) => {
+        table.record('loopbackTime', size, await times(contenders, 50));
+      }),
+    );
+  }
   await overNetwork(size, DELAY_MS, async ({ endpoints }) => {
     await withContenders(LIBRARIES, endpoints, async (contenders) => {
       table.record('networkTime', size, await times(contenders, 15));
@@ -107,17 +127,10 @@ async function measureLoneCalls(size: number, rounds: number, table: SummaryTabl
   });
 }
 
-function measureContention(rounds: number, windowMs: number, table: SummaryTable): Promise<void> {
-  return withMasters(3, (masters) => measureWorkers(endpointsOf(masters), Math.ceil(rounds / 30), windowMs, table));
-}
-
 /** The workers warm up by themselves, so no round is discarded. */
-async function measureWorkers(
-  masters: readonly Endpoint[],
-  rounds: number,
-  windowMs: number,
-  table: SummaryTable,
-): Promise<void> {
+async function measureWorkers(masters: readonly Endpoint[], options: Options, table: SummaryTable): Promise<void> {
+  const { windowMs, isBrief } = options;
+  const rounds = Math.ceil(options.rounds / 30);
   const workers: WorkerProcess[] = [];
   try {
     grow(workers, 2);
@@ -126,7 +139,7 @@ async function measureWorkers(
       median(await handOversMs(pair, { side, clients: 1, masters }, HAND_OVERS_PER_ROUND)),
     );
     table.record('handOver', masters.length, handOver);
-    for (const processes of [2, 32] as const) {
+    for (const processes of isBrief ? ([2] as const) : ([2, 32] as const)) {
       grow(workers, processes);
       const longestWaits = new Map<string, number[]>(SIDES.map((side) => [side, []]));
       const sections = await compare(SIDES, rounds, async (side) => {
@@ -142,13 +155,43 @@ async function measureWorkers(
   }
 }
 
-async function measureMasters(rounds: number, table: SummaryTable): Promise<void> {
+/**
+ * The libraries run one at a time, because a backlog in one would take the CPU time that another needs. Each gets new
+ * masters, so that it finds no keys that the previous one has left behind.
+ */
+async function measureArrivals(table: SummaryTable): Promise<void> {
+  const workers: WorkerProcess[] = [];
+  try {
+    grow(workers, 3);
+    for (const [scenario, load, sides] of [
+      ['busyKey', BUSY_KEY, LIBRARIES],
+      ['lists', OVERLAPPING_LISTS, SIDES],
+    ] as const) {
+      const results: [Library, LoadResult][] = [];
+      for (const side of sides) {
+        const result = await withMasters(3, (masters) =>
+          runLoad(workers, { side, masters: endpointsOf(masters) }, load),
+        );
+        results.push([side, result]);
+      }
+      const figures = (field: keyof LoadResult): readonly Figures[] =>
+        figuresOf(new Map(results.map(([side, result]) => [side, [result[field]]])), BASELINE);
+      table.record(`${scenario}Served`, 3, figures('servedPercent'));
+      table.record(`${scenario}MeanWait`, 3, figures('meanWaitMs'));
+      table.record(`${scenario}LongestWait`, 3, figures('longestWaitMs'));
+    }
+  } finally {
+    await Promise.all(workers.map((worker) => worker.stop()));
+  }
+}
+
+async function measureMasters({ rounds, isBrief }: Options, table: SummaryTable): Promise<void> {
   for (const size of [1, 3]) {
     await withFleets(size, async (fleets) => {
       const perLock = await interleaved(fleets, Math.ceil(rounds / 12), BASELINE, (fleet) => fleet.microsPerLock(), 1);
       table.record('masterPerLock', size, perLock);
       // Like the other rows with contention, waiting is measured only on three masters.
-      if (size === 1) return;
+      if (size === 1 || isBrief) return;
       const perWait = await interleaved(fleets, 1, BASELINE, (fleet) => fleet.microsPerSecondOfWaiting(), 0);
       table.record('masterPerWait', size, perWait);
     });

@@ -7,14 +7,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import type { RedisLock } from '../../lib';
 import { QUEUE_PREFIX } from '../../lib/protocol/constants';
-import type { Endpoint } from './Endpoint';
+import { connectionOf, type Endpoint } from './Endpoint';
 
 const TTL_MS = 10_000;
 const POLL_MS = 10;
 
 export async function waitOnce(lock: RedisLock, masters: readonly Endpoint[]): Promise<void> {
   const key = `bench:waited:${randomUUID()}`;
-  const clients = masters.map(({ host, port }) => new Redis({ host, port }));
+  const clients = masters.map((master) => new Redis(connectionOf(master)));
   const isQueued = async (): Promise<boolean> =>
     (await Promise.all(clients.map((client) => client.exists(QUEUE_PREFIX + key)))).includes(1);
   const freeWhenQueued = async (): Promise<void> => {

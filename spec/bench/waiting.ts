@@ -10,8 +10,11 @@ const RETRY_SETTINGS = { retryDelay: 100, retryJitter: 50 };
 
 /** A client that waits for locks, with its own connections. */
 export interface Client {
-  /** Waits for the lock. Returns the function that releases it, or null after the timeout. */
-  acquire(key: string, timeoutMs: number): Promise<(() => Promise<unknown>) | null>;
+  /**
+   * Waits for the lock. Returns the function that releases it, or null after the timeout. This library locks a string
+   * with `acquireLock`, and a list with `mutex`.
+   */
+  acquire(keys: string | readonly string[], timeoutMs: number): Promise<(() => Promise<unknown>) | null>;
   close(): Promise<void>;
 }
 
@@ -24,15 +27,19 @@ async function openLibrary(masters: readonly Endpoint[], version?: string): Prom
   const { ErrorCode } = await loadLibrary(version);
   const lock = await openLock(masters, version);
   return {
-    acquire: async (key, timeoutMs) => {
+    acquire: async (keys, timeoutMs) => {
       try {
-        await lock.acquireLock('bench', key, TTL_MS, timeoutMs);
+        if (typeof keys === 'string') {
+          await lock.acquireLock('bench', keys, TTL_MS, timeoutMs);
+          return () => lock.releaseLock('bench', keys);
+        }
+        const lease = await lock.mutex(keys, { ttl: TTL_MS, timeout: timeoutMs }).acquire();
+        return () => lease.release();
       } catch (error) {
         const { code } = error as { readonly code?: unknown };
         if (code === ErrorCode.LOCK_TIMEOUT || code === ErrorCode.NO_QUORUM) return null;
         throw error;
       }
-      return () => lock.releaseLock('bench', key);
     },
     close: () => lock.close('bench'),
   };
@@ -42,11 +49,11 @@ async function openRedlock(masters: readonly Endpoint[]): Promise<Client> {
   const clients = await connectAll(masters);
   const redlock = new Redlock(clients as never, RETRY_SETTINGS);
   return {
-    acquire: async (key, timeoutMs) => {
+    acquire: async (keys, timeoutMs) => {
       // redlock has no timeout, so use enough retries to fill that time.
       const retryCount = Math.ceil(timeoutMs / RETRY_SETTINGS.retryDelay);
       try {
-        const lock = await redlock.acquire([key], TTL_MS, { retryCount });
+        const lock = await redlock.acquire([keys].flat(), TTL_MS, { retryCount });
         return () => lock.release();
       } catch (error) {
         if (!(error instanceof ExecutionError)) throw error;
@@ -61,7 +68,9 @@ async function openRedisSemaphore(masters: readonly Endpoint[]): Promise<Client>
   const clients = await connectAll(masters);
   const options = { lockTimeout: TTL_MS, refreshInterval: 0, retryInterval: RETRY_SETTINGS.retryDelay };
   return {
-    acquire: async (key, timeoutMs) => {
+    acquire: async (keys, timeoutMs) => {
+      const [key, ...others] = [keys].flat();
+      if (key === undefined || others.length > 0) throw new Error('redis-semaphore locks exactly one key');
       const mutex = semaphoreMutex(clients, key, { ...options, acquireTimeout: timeoutMs });
       return (await mutex.tryAcquire()) ? () => mutex.release() : null;
     },

@@ -1,7 +1,21 @@
 /** Gives a measurement masters of its own, and stops them afterwards. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { freePort } from '../support/freePort';
 import type { Master } from '../support/Master';
 import { startMasters } from '../support/masters';
+import { RedisServer } from '../support/RedisServer';
 import { DelayedNetwork } from './DelayedNetwork';
+import type { Endpoint } from './Endpoint';
+
+const CERTIFICATES = join(__dirname, '../support/certificates');
+const PRODUCTION_ARGS = [
+  ['--tls-cert-file', join(CERTIFICATES, 'server.crt')],
+  ['--tls-key-file', join(CERTIFICATES, 'server.key')],
+  ['--tls-auth-clients', 'no'],
+  ['--appendonly', 'yes'],
+  ['--appendfsync', 'always'],
+].flat();
 
 export async function withMasters<T>(size: number, measure: (masters: readonly Master[]) => Promise<T>): Promise<T> {
   const masters = await startMasters(size);
@@ -9,6 +23,27 @@ export async function withMasters<T>(size: number, measure: (masters: readonly M
     return await measure(masters);
   } finally {
     await Promise.all(masters.map((master) => master.stop()));
+  }
+}
+
+/** The masters have TLS and `appendfsync always`, as in the production setup of docs/operations.md. */
+export async function withProductionMasters<T>(
+  size: number,
+  measure: (masters: readonly Endpoint[]) => Promise<T>,
+): Promise<T> {
+  const tls = { ca: readFileSync(join(CERTIFICATES, 'authority.crt'), 'utf8') };
+  const servers: RedisServer[] = [];
+  const masters: Endpoint[] = [];
+  try {
+    while (servers.length < size) {
+      const port = await freePort();
+      const server = await RedisServer.start({ args: ['--tls-port', String(port), ...PRODUCTION_ARGS] });
+      servers.push(server);
+      masters.push({ host: server.host, port, tls, isDurable: true });
+    }
+    return await measure(masters);
+  } finally {
+    await Promise.all(servers.map((server) => server.stop()));
   }
 }
 

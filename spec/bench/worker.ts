@@ -1,7 +1,7 @@
 /** A worker process of the benchmark. It carries out the orders defined in messages.ts. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { nowMs } from '../chaos/clock';
-import type { Order, Replies, Request, Response } from './messages';
+import type { Arrival, Order, Outcome, Replies, Request, Response } from './messages';
 import { openClient, type Client } from './waiting';
 
 /** The duration of a critical section. */
@@ -23,6 +23,8 @@ async function execute(order: Order): Promise<Replies[Order['kind']]> {
       return null;
     case 'contend':
       return contend(order);
+    case 'serve':
+      return serve(order);
     case 'acquire':
       return acquire(order.key, order.timeoutMs);
     case 'release':
@@ -63,6 +65,20 @@ async function contend(order: Extract<Order, { kind: 'contend' }>): Promise<Repl
   await sleep(Math.max(0, fromMs - nowMs()));
   await Promise.all(clients.flatMap((client) => Array.from({ length: waiters }, () => runSections(client))));
   return { sections, longestWaitMs };
+}
+
+function serve({ arrivals, fromMs, holdMs, timeoutMs }: Extract<Order, { kind: 'serve' }>): Promise<Replies['serve']> {
+  const call = async ({ afterMs, keys }: Arrival): Promise<Outcome> => {
+    const dueMs = fromMs + afterMs;
+    await sleep(Math.max(0, dueMs - nowMs()));
+    const release = await (clients[0] as Client).acquire(keys, timeoutMs);
+    const waitMs = nowMs() - dueMs;
+    if (release === null) return { isServed: false, waitMs };
+    await sleep(holdMs);
+    await release();
+    return { isServed: true, waitMs };
+  };
+  return Promise.all(arrivals.map(call));
 }
 
 async function acquire(key: string, timeoutMs: number): Promise<Replies['acquire']> {

@@ -1,7 +1,12 @@
 import { expect } from 'chai';
+import type { Redis } from 'ioredis';
+import { closeAll, connectAll } from '../../../bench/contenders';
+import { LIBRARIES } from '../../../bench/messages';
 import { ServiceProcess } from '../../../bench/ServiceProcess';
+import { withProductionMasters } from '../../../bench/withMasters';
 import { useMasters } from '../../../support/locks';
 import type { Master } from '../../../support/Master';
+import { bundledVersion } from './bundledVersion';
 
 describe("The benchmark's HTTP service", () => {
   const masters = useMasters(1);
@@ -35,4 +40,29 @@ describe("The benchmark's HTTP service", () => {
       await service.close();
     }
   });
+});
+
+describe("The benchmark's HTTP service with TLS and disk", () => {
+  for (const name of LIBRARIES) {
+    it(`locks through the TLS port of masters that write each change to disk, with ${name}`, () =>
+      withProductionMasters(2, async (masters) => {
+        const service = await ServiceProcess.start({ name, masters, version: bundledVersion() }, 1);
+        const clients = await connectAll(masters);
+        const client = clients[0] as Redis;
+        const fileBytes = async (): Promise<number> =>
+          Number(/aof_current_size:(\d+)/.exec(await client.info('persistence'))?.[1]);
+        try {
+          const bytesBefore = await fileBytes();
+          await service.rate(4, 1);
+
+          expect(await fileBytes()).to.be.above(bytesBefore);
+          expect(await client.config('GET', 'appendfsync')).to.eql(['appendfsync', 'always']);
+          expect(await client.config('GET', 'tls-port')).to.eql(['tls-port', String(masters[0]?.port)]);
+          if (name === 'this library')
+            expect(JSON.stringify(await client.hgetall('redlock:guard'))).to.include('durable');
+        } finally {
+          await Promise.all([service.close(), closeAll(clients)]);
+        }
+      }));
+  }
 });
