@@ -17,7 +17,7 @@ import { isStarting } from '../master/MasterState';
 import { MAX_CALL_FACTOR } from '../master/Resender';
 import { stallSafeTimer } from '../runtime/Timer';
 
-type Rechecked = Pick<Master, 'address' | 'state' | 'lastError' | 'revokeAdmission' | 'reportNotVoting'>;
+type Rechecked = Pick<Master, 'address' | 'state' | 'lastError' | 'recheckAdmission' | 'reportNotVoting'>;
 
 export class ProcessStallGuard {
   /** When to stop waiting for masters that have not replied since a stall, on the monotonic clock. */
@@ -63,7 +63,7 @@ export class ProcessStallGuard {
     const error = new MasterError(master.address, 'unadmitted', 'is being rechecked because this process stalled');
     this.#recheckErrors.add(error);
     // The master is probably healthy, so scripts wait for its admission instead of failing at once.
-    master.revokeAdmission(error, true);
+    master.recheckAdmission(error);
     // That waiting ends after two timeouts, which is enough for an acquire and its one retry. Otherwise the rollback
     // after them would wait as well, and the call would overrun its time limit.
     const stopWaiting = (): void => {

@@ -29,14 +29,16 @@ describe('A round during which this process stalls', () => {
    */
   function stallIn(script: Script, count = 1, stallMs = ROUND_LIMIT_MS + 50): () => number {
     let sent = 0;
-    const run = sandbox.stub(Master.prototype, 'run');
-    run.callsFake(function (this: Master, ...args) {
-      const reply = run.wrappedMethod.apply(this, args);
-      if (args[0] !== script) return reply;
-      sent += 1;
-      if (sent % masters.length === 0 && sent <= count * masters.length) blockEventLoop(stallMs);
-      return reply;
-    });
+    for (const method of ['run', 'runWithoutAdmission'] as const) {
+      const run = sandbox.stub(Master.prototype, method);
+      run.callsFake(function (this: Master, ...args) {
+        const reply = run.wrappedMethod.apply(this, args);
+        if (args[0] !== script) return reply;
+        sent += 1;
+        if (sent % masters.length === 0 && sent <= count * masters.length) blockEventLoop(stallMs);
+        return reply;
+      });
+    }
     return () => sent / masters.length;
   }
 

@@ -190,7 +190,9 @@ describe('The lock of a lease on the masters', () => {
   it('counts as a possible copy, which gives way at the limit on memory, on a master that denies its key', async () => {
     const mutex = lock.mutex('key', { ttl: GUARD_MS });
     const rejecting = (await mutex.session({})).masterSet.masters[2] as Master;
-    stub(rejecting, 'run').rejects(new MasterError('m2', 'no-permission', 'denied', { replyCode: 'NOPERM' }));
+    const denial = new MasterError('m2', 'no-permission', 'denied', { replyCode: 'NOPERM' });
+    stub(rejecting, 'run').rejects(denial);
+    stub(rejecting, 'runWithoutAdmission').rejects(denial);
     const addOrphan = spy(rejecting.orphans, 'add');
     const lease = await masters.run(mutex.acquire());
     await masters.run(lease.release({ keepFor: GUARD_MS / 2 }));

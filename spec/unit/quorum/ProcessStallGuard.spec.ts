@@ -11,7 +11,7 @@ class RecheckedMaster {
   readonly lastError = null;
   state: MasterState = { kind: 'ready' };
 
-  revokeAdmission(error: MasterError): void {
+  recheckAdmission(error: MasterError): void {
     this.state = nonVotingState(error, true);
   }
 

@@ -11,7 +11,7 @@ describe('The wait of calls for the recheck of a master', () => {
       address: 'm:1',
       state: { kind: 'ready' } as const,
       lastError: null as MasterError | null,
-      revokeAdmission: (error: MasterError): void => void (master.lastError = error),
+      recheckAdmission: (error: MasterError): void => void (master.lastError = error),
       reportNotVoting: (): void => void order.push('timeout'),
     };
     // From an immediate, the event loop goes on to its timers, then to its sockets, and then to the next immediate.
