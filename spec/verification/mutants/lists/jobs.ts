@@ -85,7 +85,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
   {
     bug: "a job's own NO_QUORUM repeats the job",
     file: 'lib/recipes/RunOnce.ts',
-    text: 'marker.isClaimed || ',
+    text: "if (this.marker.isClaimed) return 'throw';",
     replacement: '',
     spec: 'spec/unit/recipes/RunOnce.spec.ts',
     title: 'does not repeat a job whose own call fails',
@@ -93,8 +93,8 @@ export const JOB_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a leftover from before an outage counts as the holder of a job',
     file: 'lib/recipes/RunOnce.ts',
-    text: 'knownIds.clear();',
-    replacement: '',
+    text: "this.#knownIds.clear();\n      return 'pause';",
+    replacement: "return 'pause';",
     spec: 'spec/unit/recipes/RunOnce.spec.ts',
     title: 'does not skip it if another outage came between',
   },
