@@ -19,7 +19,7 @@ import { countInstance } from './instanceWarning';
 import { Session } from './Session';
 import { masterStatus, NOT_OPEN_STATUS, type LockStatus } from './status';
 
-interface OpenRequest {
+export interface OpenRequest {
   readonly context: ContextLike;
   readonly config: LockConfig;
   readonly references: IReferences | null;
