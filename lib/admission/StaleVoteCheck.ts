@@ -9,7 +9,10 @@ let discardCount = 0;
 /** That count at each master's latest new incarnation. */
 const discardedAt = new WeakMap<object, number>();
 
-export const discardVotesInFlight = (master: object): void => void discardedAt.set(master, (discardCount += 1));
+export function discardVotesInFlight(master: object): void {
+  discardCount += 1;
+  discardedAt.set(master, discardCount);
+}
 
 /** Remembers when a round began, to tell later which votes still count. */
 export class StaleVoteCheck {
