@@ -14,7 +14,7 @@ import {
 } from '../protocol/constants';
 import { lockNameOf } from '../protocol/lockKinds';
 import { channelName } from '../protocol/waitQueue';
-import type { MemoryKeys } from './MemoryKeys';
+import { isReservation, type MemoryKeys } from './MemoryKeys';
 
 /** How far a reader looks for an earlier writer. The script reads batches of 4, 8, 16 and so on up to `MAX_READERS`. */
 const MAX_WAITERS_SEARCHED_FOR_WRITER = 1_020;
@@ -25,6 +25,14 @@ export interface WaitingCaller {
   /** When the wait began, on the monotonic clock. */
   readonly startedMs: number;
   readonly queueTtlMs: number;
+}
+
+/** A waiter for several keys. */
+export interface WaitingList extends WaitingCaller {
+  /** When it first joined a wait queue, on the monotonic clock. */
+  readonly joinedMs: number;
+  readonly reserveMs: number;
+  readonly slowHolderId: string;
 }
 
 /** A waiter in a queue. Its times are on the monotonic clock. */
@@ -39,6 +47,8 @@ export class MemoryQueues {
   readonly subscribers = new Map<string, (message: string) => void>();
   /** The waiters by lock name and waiter id. */
   readonly #queues = new Map<string, Map<string, QueuedWaiter>>();
+  /** The ages of the lists, by {@link keepaliveName}. Like a keepalive, an age outlasts its queue entry. */
+  readonly #lists = new Map<string, WaitingList>();
 
   /** @param reservationMs how long a free key is reserved for the next waiter */
   constructor(
@@ -59,6 +69,7 @@ export class MemoryQueues {
     const queue = this.#queues.get(lockName) ?? new Map<string, QueuedWaiter>();
     queue.set(waiterId, { waiterId, startedMs, keepaliveExpiryMs: performance.now() + queueTtlMs });
     this.#queues.set(lockName, queue);
+    this.#lists.delete(keepaliveName(key, waiterId));
 
     const waiterIds = this.waitersOf(lockName).map((waiter) => waiter.waiterId);
     const position = waiterIds.indexOf(waiterId);
@@ -67,7 +78,29 @@ export class MemoryQueues {
     return this.#isSubscribed(waiterId) ? position : -1;
   }
 
+  recordListAge(key: string, list: WaitingList): void {
+    this.#lists.set(keepaliveName(key, list.waiterId), list);
+  }
+
+  isReservedForYoungerList(key: string, caller: WaitingList): boolean {
+    const reservation = this.keys.holdersOf(key).find(isReservation);
+    const rival = reservation && this.#lists.get(keepaliveName(key, reservation.token.slice(RESERVED_PREFIX.length)));
+    if (rival === undefined) return false;
+    const isSameInstance = channelOf(rival.waiterId) === channelOf(caller.waiterId);
+    return isSameInstance ? rival.startedMs > caller.startedMs : rival.joinedMs > caller.joinedMs;
+  }
+
+  isBehindTwoWaiters(key: string, { waiterId, startedMs }: WaitingCaller): boolean {
+    const [, second] = this.waitersOf(key);
+    return second !== undefined && second.waiterId !== waiterId && second.startedMs < startedMs;
+  }
+
   dequeue(key: string, waiterId: string): void {
+    this.#removeEntry(key, waiterId);
+    this.#lists.delete(keepaliveName(key, waiterId));
+  }
+
+  #removeEntry(key: string, waiterId: string): void {
     const queue = this.#queues.get(lockNameOf(key));
     queue?.delete(waiterId);
     if (queue?.size === 0) this.#queues.delete(lockNameOf(key));
@@ -82,7 +115,7 @@ export class MemoryQueues {
   /** Reserves a free key for the first waiter that is still subscribed, and notifies it. */
   reserveForNextWaiter(key: string): void {
     for (const { waiterId } of this.waitersOf(lockNameOf(key)).slice(0, MAX_SKIPPED_WAITERS)) {
-      this.dequeue(key, waiterId);
+      this.#removeEntry(key, waiterId);
       if (!this.#isSubscribed(waiterId)) continue;
       this.notify(waiterId, key);
       this.keys.set(key, RESERVED_PREFIX + waiterId, this.reservationMs);
@@ -133,6 +166,10 @@ export class MemoryQueues {
   #isSubscribed(waiterId: string): boolean {
     return this.subscribers.has(channelOf(waiterId));
   }
+}
+
+function keepaliveName(key: string, waiterId: string): string {
+  return `${lockNameOf(key)} ${waiterId}`;
 }
 
 function channelOf(waiterId: string): string {

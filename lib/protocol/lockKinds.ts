@@ -61,7 +61,7 @@ export const EXCLUSIVE: LockKind = {
   tokenDigits: null,
   acquireScript: (keyCount) => (keyCount === 1 ? ACQUIRE_MUTEX : ACQUIRE_MULTI),
   waiterArguments: (entry, keyCount) => {
-    if (keyCount > 1) return [mustYield(entry), entry.reserveMs, entry.slowHolderId];
+    if (keyCount > 1) return listArguments(entry);
     return entry.isNew === true ? [] : [mustYield(entry)];
   },
 };
@@ -89,6 +89,12 @@ export function semaphoreOf(permitCount: number): LockKind {
     // A caller for which a permit has been reserved was first in line, so it has nobody to yield to.
     waiterArguments: (entry) => (entry.takesAnyReservation === true ? ['', '1'] : [mustYield(entry), '']),
   };
+}
+
+function listArguments(entry: QueueEntry): readonly ScriptArgument[] {
+  const { reserveMs, slowHolderId, localWaitMs = 0 } = entry;
+  const required = [mustYield(entry), reserveMs, slowHolderId];
+  return localWaitMs === 0 ? required : [...required, localWaitMs];
 }
 
 /** The argument that makes a master give a free lock to an earlier waiter instead. A call yields only once. */

@@ -5,6 +5,7 @@ import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { RedisLock } from '../../lib';
+import { takeFromYoungerList } from './crossedReservations';
 import { LOCK_USES } from './lockUses';
 import { MasterConnection } from './MasterConnection';
 import { RedisServer } from './RedisServer';
@@ -60,6 +61,10 @@ async function checkUsers(servers: readonly RedisServer[]): Promise<void> {
     await allMastersReady(first, second);
     for (const use of Object.values(LOCK_USES)) await use(first, second);
     await waitInspectAndForce(first, second, restarted);
+    const admins = servers.map((server) => ({
+      command: (name: string, ...args: string[]) => asAdmin(server, name, ...args),
+    }));
+    await takeFromYoungerList(first, second, admins);
     await assertNothingDenied(servers);
 
     await first.mutex('kept').acquire();

@@ -13,6 +13,7 @@
   ARGV[7]  '1' if the caller must yield a free key to an earlier waiter
   ARGV[8]  how long to reserve free keys while the caller waits for another key, in ms; 0 for no reservation
   ARGV[9]  the id of a holder that has outlasted such a reservation before; empty for none
+  ARGV[10] how much of its wait the caller spent in its own process, in ms (see lib/listAge.lua); absent for none
   Last     admission proof
 
   Replies, with n for the number of keys:
@@ -25,7 +26,7 @@
   A caller queues for only one key, the awaited key. `position`, `holderId` and `owner` refer to that key, as in
   acquireMutex.lua, and so does `ttl` if the caller has a position. Otherwise `ttl` is the time until the last key
   expires, or -1 if one never does. `fingerprint` has one part for each key, separated by commas. The part of a free
-  key is empty.
+  key is empty, and so is that of a key which the caller could take from a younger list.
 
   docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
@@ -33,6 +34,7 @@ include('requireAdmission')
 include('readLockKey')
 
 local token, ttlMs, fencingToken, waiterId, waitTime, queueTtlMs, mustYield, reserveMs, slowHolderId = unpack(ARGV)
+local localWaitMs = tonumber(ARGV[10] or '0')
 local ourReservation = waiterId and RESERVED_PREFIX .. waiterId
 
 -- holders[i] is the value of KEYS[i], or false if that key is free or reserved for the caller.
@@ -66,6 +68,18 @@ if freeCount == #KEYS and waiterId and mustYield == '1' then
   end
 end
 
+-- A release of A and B may reserve A for one list and B for another, although each needs both. In a backlog, they would
+-- keep refusing each other, so a key that is reserved for a younger list does not stop the caller. It takes such a key
+-- only together with the whole lock, because the younger list may be able to use it now.
+local isTakeable = {}
+if heldCount > 0 and waiterId then
+  include('listAge')
+  for i, key in ipairs(KEYS) do
+    isTakeable[i] = holders[i] and isReservedForYoungerList(key, holders[i], waiterId, waitTime, localWaitMs)
+    if isTakeable[i] then heldCount = heldCount - 1 end
+  end
+end
+
 -- The keys already have our token if this is a retry after a split vote. If only some of them have it, the lock was not
 -- intact on this master, and the attempt counts as contended.
 local isOurs = ownCount == #KEYS
@@ -82,7 +96,7 @@ local remainingMs, neverExpires, fingerprints = 0, false, {}
 for i, key in ipairs(KEYS) do
   local holder = holders[i]
   fingerprints[i] = ''
-  if holder then
+  if holder and not isTakeable[i] then
     local keyTtlMs = redis.call('pttl', key)
     neverExpires = neverExpires or keyTtlMs == -1
     remainingMs = math.max(remainingMs, keyTtlMs)
@@ -108,16 +122,36 @@ if waiterId then
   include('enqueue')
   include('dequeue')
   include('reserve')
+  include('listAge')
   position = enqueue(KEYS[awaited], waiterId, waitTime, queueTtlMs)
+  local startedMicros = waitStartMicros(waitTime)
+  -- The keepalive of a caller that polls must stay empty.
+  local keepalive = position >= 0 and keepaliveWithAge(queueTtlMs, startedMicros, localWaitMs)
+  if keepalive then redis.pcall('set', keepaliveKey(KEYS[awaited], waiterId), keepalive, 'PX', queueTtlMs) end
+
+  -- One older waiter does not count: the next call of a process with a backlog is always older, and would starve the
+  -- caller.
+  local function isBehindTwoWaiters()
+    -- The waiter for which the awaited key is reserved has left the queue, but is ahead of the caller too.
+    if isReserved and position > 0 then return true end
+    for _, key in ipairs(KEYS) do
+      local second = redis.pcall('zrange', queueKey(key), 1, 1, 'WITHSCORES')
+      if second[1] and second[1] ~= waiterId and tonumber(second[2]) < startedMicros then return true end
+    end
+    return false
+  end
 
   -- Without reservations, the caller would starve among clients that each want one of its keys. It reserves only keys
   -- that come before the awaited key, so two callers can never wait for each other's reservations. It reserves nothing
   -- while it waits for a slow holder, because the keys would be idle for all that time.
   local mayReserve = tonumber(reserveMs) > 0 and (isReserved or holderId ~= '' and holderId ~= slowHolderId)
+  -- If every list of a backlog reserved keys, most keys would be idle, and the backlog would never end.
+  if mayReserve and startedMicros and isBehindTwoWaiters() then mayReserve = false end
   for i, key in ipairs(KEYS) do
     if not holders[i] then
       if mayReserve and i < awaited then
         redis.pcall('set', key, ourReservation, 'PX', reserveMs)
+        if keepalive then redis.pcall('set', keepaliveKey(key, waiterId), keepalive, 'PX', queueTtlMs) end
       elseif cancelReservation(key, waiterId) then
         dequeue(key, waiterId)
         reserveForNextWaiter(key)

@@ -5,6 +5,7 @@ import type { RedisLock } from '../../../lib';
 import { Subscription } from '../../../lib/master/connection/Subscription';
 import { Rounds } from '../../../lib/quorum/Rounds';
 import { RedisCluster } from '../../support/cluster/RedisCluster';
+import { takeFromYoungerList } from '../../support/crossedReservations';
 import { until } from '../../support/until';
 import { firstScoreOn, untilSameScore } from '../waiting/scores';
 import { ownersOf, waitUntilReady, seededBy, SLOTS } from './setup';
@@ -43,6 +44,10 @@ describe('A waiter on a cluster', () => {
       await holder.releaseLock(null, 'key');
       await woken;
     }
+  });
+
+  it('takes a key of its list from a younger list', async () => {
+    await takeFromYoungerList(await open(0), await open(1), await ownersOf(cluster));
   });
 
   it('has the same score in every voting slot', async () => {

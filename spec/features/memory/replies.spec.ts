@@ -9,6 +9,7 @@ import { READ_LOCKS } from '../../../lib/protocol/readLocks';
 import { readKeyCall, type ScriptCall } from '../protocol/calls';
 import { expectSame } from '../../simulation/comparison/expectSame';
 import {
+  listCalls,
   lockCalls,
   OUTLASTING_MS,
   type RandomCall,
@@ -31,7 +32,7 @@ const fencingToken = fc.constantFrom(1, 2, 700);
 const keyAndPermitCount = fc.tuple(fc.oneof(key, fc.constant(SEMAPHORE)), fc.nat(3));
 const readKey = randomCall(5, keyAndPermitCount, (request) => readKeyCall(...request));
 
-const sequences = fc.array(fc.oneof(...lockCalls(fencingToken), readKey), { maxLength: MAX_CALLS, size: 'max' });
+const MIXES = { 'script calls': [...lockCalls(fencingToken), readKey], 'calls of overlapping lists': listCalls() };
 
 /** Whether the library could send this call: the lock tokens and the keys must be of the same kind. */
 function isPossible({ keys, args }: ScriptCall): boolean {
@@ -77,22 +78,26 @@ describe('The memory:// server', () => {
     await server.stop();
   });
 
-  it('replies to random script calls as a real server does', async () => {
-    const compare = async (calls: readonly RandomCall[]): Promise<void> => {
-      await real.call('FLUSHALL');
-      const memory = new MemoryServer(OUTLASTING_MS);
-      for (const waiter of SUBSCRIBED_WAITERS) memory.queues.subscribers.set(channelName(waiter), () => {});
-      for (const [index, random] of calls.entries()) {
-        const queueTtlMs = uniqueQueueTtlMs(index, MAX_CALLS);
-        const call = random.encode({ queueTtlMs, sharesClock: false });
-        if (!isPossible(call)) continue;
-        const { script, keys, args } = call;
-        // The admission proof is empty, as it is for any single master.
-        const expected = await real.call('EVAL', withLongTimes(script.source), keys.length, ...keys, ...args, '');
-        const reply = memory.run(script.memoryId, keys, random.encode({ queueTtlMs, sharesClock: true }).args);
-        expectSame(comparable(script, expected), comparable(script, reply), JSON.stringify(toOperation(call)));
-      }
-    };
-    await fc.assert(fc.asyncProperty(sequences, compare), { seed: SEED, numRuns: SEQUENCES });
-  });
+  const compare = async (calls: readonly RandomCall[]): Promise<void> => {
+    await real.call('FLUSHALL');
+    const memory = new MemoryServer(OUTLASTING_MS);
+    for (const waiter of SUBSCRIBED_WAITERS) memory.queues.subscribers.set(channelName(waiter), () => {});
+    for (const [index, random] of calls.entries()) {
+      const queueTtlMs = uniqueQueueTtlMs(index, MAX_CALLS);
+      const call = random.encode({ queueTtlMs, sharesClock: false });
+      if (!isPossible(call)) continue;
+      const { script, keys, args } = call;
+      // The admission proof is empty, as it is for any single master.
+      const expected = await real.call('EVAL', withLongTimes(script.source), keys.length, ...keys, ...args, '');
+      const reply = memory.run(script.memoryId, keys, random.encode({ queueTtlMs, sharesClock: true }).args);
+      expectSame(comparable(script, expected), comparable(script, reply), JSON.stringify(toOperation(call)));
+    }
+  };
+
+  for (const [name, mix] of Object.entries(MIXES)) {
+    it(`replies to random ${name} as a real server does`, async () => {
+      const sequences = fc.array(fc.oneof(...mix), { maxLength: MAX_CALLS, size: 'max' });
+      await fc.assert(fc.asyncProperty(sequences, compare), { seed: SEED, numRuns: SEQUENCES });
+    });
+  }
 });

@@ -8,4 +8,5 @@ describeInMemory('waiting/deadlines.spec.ts');
 describeInMemory('waiting/last-attempt.spec.ts');
 describeInMemory('waiting/order.spec.ts');
 describeInMemory('waiting/multi-key.spec.ts');
+describeInMemory('waiting/reservations.spec.ts');
 describeInMemory('waiting/wake.spec.ts');

@@ -20,6 +20,9 @@ const UNITS = [
   { min: 50_000, perSecond: 1000 },
 ];
 
+/** The keepalive of a list has a TTL and two times. */
+const LIST_KEEPALIVE = /^(\d+)\.(\d{16})(\d{16})$/;
+
 function isSame(real: unknown, simulated: unknown): boolean {
   if (real instanceof Error && simulated instanceof Error) return isSameError(real.message, simulated.message);
   if (Array.isArray(real) && Array.isArray(simulated)) {
@@ -39,6 +42,8 @@ function isSameText(real: string, simulated: string): boolean {
   const haveSeveralTokens = real.includes('@') && simulated.includes('@');
   if (haveSeveralTokens) return isSame(real.split(/[@,]/), simulated.split(/[@,]/));
   if (real === simulated) return true;
+  const [realAge, simulatedAge] = [real, simulated].map((text) => LIST_KEEPALIVE.exec(text)?.slice(1));
+  if (realAge && simulatedAge) return isSame(realAge, simulatedAge);
   if (/^[A-Z]+ /.test(real)) return isSameError(real, simulated);
   const areNumbers = [real, simulated].every((text) => /^\d{10,}$/.test(text));
   return areNumbers && isSameTime(Number(real), Number(simulated));

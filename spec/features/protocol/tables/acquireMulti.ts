@@ -1,8 +1,9 @@
 import { holderIdOf } from '../../../../lib/protocol/token';
 import type { QueueEntry } from '../../../../lib/protocol/waitQueue';
-import { RESERVATION_MS, RESERVED_PREFIX } from '../../../../lib/protocol/constants';
+import { QUEUE_PREFIX, RESERVATION_MS, RESERVED_PREFIX } from '../../../../lib/protocol/constants';
 import type { ScriptCall } from '../calls';
 import {
+  DATA,
   FOREVER,
   holderIdSum,
   list,
@@ -18,7 +19,18 @@ import {
   TTL,
 } from '../fixtures/locks';
 import { acquire, by } from '../fixtures/requests';
-import { FIRST, LATER, notice, POLLING, reservedFor, US, type Waiter, waiting } from '../fixtures/waiters';
+import {
+  FIRST,
+  LATER,
+  listKeepalive,
+  notice,
+  POLLING,
+  reservedFor,
+  SECOND,
+  US,
+  type Waiter,
+  waiting,
+} from '../fixtures/waiters';
 import type { Keys, Row } from '../Row';
 import { grantRows } from './grantRows';
 
@@ -35,8 +47,163 @@ const wait = (entry: Partial<QueueEntry> = {}, waiter: Waiter = US): ScriptCall 
 /** The reply to the first waiter if another client holds only `b`. */
 const B_IS_TAKEN = ['taken', TTL, 0, THEIR_ID, OWNER, `,${THEIR_ID},`];
 
+const B_IS_RESERVED = ['taken', RESERVATION_MS, 0, '', '', `,${RESERVED_PREFIX},`];
+
+/** The queue of a key after the caller has joined it. */
+const queuedFor = (key: string, ...others: Waiter[]): Keys => ({
+  ...waiting([...others, US], key),
+  ...listKeepalive(US, key),
+});
+const reservedForList = (waiter: Waiter, key: string, localWaitMs = 0): Keys => ({
+  ...reservedFor(waiter, key),
+  ...listKeepalive(waiter, key, localWaitMs),
+});
+const RESERVING_A: Keys = { a: OUR_RESERVATION, ...listKeepalive(US, 'a') };
+const OUR_TURN = reservedForList(US, 'a');
+const ofOurInstance = ({ waitedMs }: Waiter): Waiter => ({ id: `${US.id}2`, waitedMs });
+const SAME_AGE: Waiter = { ...LATER, waitedMs: US.waitedMs };
+
+/** The caller's turn has come on `a`, but it has to leave `b` as it is. */
+function neverTakes(what: string, b: Keys, reply: readonly unknown[]): Row {
+  return {
+    rule: `never takes ${what}`,
+    before: { ...OUR_TURN, ...b },
+    call: wait(),
+    reply,
+    after: { ...b, ...queuedFor('b') },
+  };
+}
+
+const TAKING_ROWS: readonly Row[] = [
+  {
+    rule: 'takes keys that are reserved for younger lists',
+    before: { ...OUR_TURN, ...reservedForList(LATER, 'b'), ...reservedForList(LATER, 'c') },
+    call: wait(),
+    reply: 3,
+    after: { ...GRANTED, ...listKeepalive(LATER, 'b'), ...listKeepalive(LATER, 'c') },
+  },
+  {
+    rule: 'takes no reservation for a caller that does not wait',
+    before: reservedForList(LATER, 'b'),
+    call: ATTEMPT,
+    reply: ['taken', RESERVATION_MS, -1, '', '', `,${RESERVED_PREFIX},`],
+  },
+  {
+    rule: 'does not count the time in its own process towards the age of the caller',
+    before: reservedForList(LATER, 'b'),
+    call: wait({ localWaitMs: 600 }),
+    reply: B_IS_RESERVED,
+    after: {
+      ...reservedForList(LATER, 'b'),
+      ...queuedFor('b'),
+      ...listKeepalive(US, 'b', 600),
+    },
+  },
+  {
+    rule: "leaves a younger list's reservation alone, and waits for the key that is held",
+    before: { ...reservedForList(LATER, 'a'), b: text(THEIRS) },
+    call: wait({ reserveMs: RESERVE_MS }),
+    reply: B_IS_TAKEN,
+    after: { ...reservedForList(LATER, 'a'), b: text(THEIRS), ...queuedFor('b') },
+  },
+  {
+    rule: 'takes no reservation if it cannot tell its own age',
+    before: { ...OUR_TURN, ...reservedForList(LATER, 'b') },
+    acl: '-time',
+    call: wait({ reserveMs: RESERVE_MS }),
+    reply: ['taken', RESERVATION_MS, -1, '', '', `,${RESERVED_PREFIX},`],
+    after: { ...RESERVING_A, ...reservedForList(LATER, 'b') },
+  },
+  {
+    rule: 'takes a key from a list of another instance that began earlier, but joined the wait queues later',
+    before: reservedForList(FIRST, 'b', 2_500),
+    call: wait(),
+    reply: 3,
+    after: { ...GRANTED, ...listKeepalive(FIRST, 'b', 2_500) },
+  },
+  {
+    rule: 'takes a key from a list of its own instance that began later, but joined the wait queues earlier',
+    before: reservedForList(ofOurInstance(LATER), 'b'),
+    call: wait({ localWaitMs: 600 }),
+    reply: 3,
+    after: { ...GRANTED, ...listKeepalive(ofOurInstance(LATER), 'b') },
+  },
+  neverTakes(
+    'the reservation of a list of its own instance that began no later',
+    reservedForList(ofOurInstance(US), 'b', 600),
+    B_IS_RESERVED,
+  ),
+  neverTakes(
+    'a reservation whose age it cannot read',
+    { ...reservedFor(LATER, 'b'), [`${QUEUE_PREFIX}b ${LATER.id}`]: text('6000.5') },
+    B_IS_RESERVED,
+  ),
+  neverTakes('the reservation of an older list', reservedForList(FIRST, 'b'), B_IS_RESERVED),
+  neverTakes('the reservation of a list of the same age', reservedForList(SAME_AGE, 'b'), B_IS_RESERVED),
+  neverTakes('the reservation of a call for one key, or of an earlier release', reservedFor(LATER, 'b'), B_IS_RESERVED),
+  neverTakes('a held key', { b: text(THEIRS), ...listKeepalive(LATER, 'b') }, B_IS_TAKEN),
+  neverTakes('a held key along with a reserved one', { b: text(THEIRS), ...reservedForList(LATER, 'c') }, B_IS_TAKEN),
+  neverTakes('a key with readers', { b: TWO_READERS, ...listKeepalive(LATER, 'b') }, [
+    'taken',
+    TTL,
+    0,
+    holderIdOf(READER_A),
+    '',
+    `,2 ${holderIdSum(READER_A, READER_B)},`,
+  ]),
+  neverTakes(
+    'application data that begins like a reservation',
+    { b: text(`${RESERVED_PREFIX}page`, RESERVATION_MS), ...listKeepalive(LATER, 'b') },
+    B_IS_RESERVED,
+  ),
+  neverTakes(
+    'application data that ends like a reservation',
+    { b: text(`last:${LATER.id}`), ...listKeepalive(LATER, 'b') },
+    ['taken', TTL, -1, 'last:+su', '', ',last:+su,'],
+  ),
+  neverTakes(
+    'a reservation whose keepalive it cannot read',
+    { ...reservedFor(LATER, 'b'), [`${QUEUE_PREFIX}b ${LATER.id}`]: DATA },
+    B_IS_RESERVED,
+  ),
+];
+
+/** The caller waits for the holder of `b` behind some others, and asks to reserve `a`. */
+function reserving(rule: string, ahead: readonly Waiter[], c: Keys, a: Keys): Row {
+  const before = { b: text(THEIRS), ...queuedFor('b', ...ahead), c: text(THEIRS), ...c };
+  const reply = ['taken', TTL, ahead.length, THEIR_ID, OWNER, `,${THEIR_ID},${THEIR_ID}`];
+  return { rule, before, call: wait({ reserveMs: RESERVE_MS }), reply, after: { ...before, ...a } };
+}
+
+const RESERVING_ROWS: readonly Row[] = [
+  reserving('reserves behind one older waiter for each key', [FIRST], waiting([SECOND, SAME_AGE], 'c'), RESERVING_A),
+  reserving('reserves nothing behind two older waiters', [FIRST, SECOND], {}, {}),
+  reserving('reserves nothing if two older waiters want another of its keys', [], waiting([FIRST, SECOND], 'c'), {}),
+  reserving(
+    'does not count its own earlier entry as an older waiter',
+    [],
+    waiting([FIRST, { ...SECOND, id: US.id }], 'c'),
+    RESERVING_A,
+  ),
+  {
+    rule: 'reserves nothing behind one older waiter if the awaited key is reserved for another',
+    before: { ...reservedFor(FIRST, 'b'), ...queuedFor('b', SECOND) },
+    call: wait({ reserveMs: RESERVE_MS }),
+    reply: ['taken', RESERVATION_MS, 1, '', '', `,${RESERVED_PREFIX},`],
+  },
+  {
+    rule: 'records no age for a caller that polls',
+    before: { b: text(THEIRS) },
+    call: wait({ reserveMs: RESERVE_MS }, POLLING),
+    reply: ['taken', TTL, -1, THEIR_ID, OWNER, `,${THEIR_ID},`],
+    after: { a: text(RESERVED_PREFIX + POLLING.id, RESERVE_MS), b: text(THEIRS), ...waiting([POLLING], 'b') },
+  },
+];
+
 export const ACQUIRE_MULTI_ROWS: readonly Row[] = [
   ...grantRows(['a', 'b', 'c'], OURS, US),
+  ...TAKING_ROWS,
+  ...RESERVING_ROWS,
   {
     rule: 'grants no key if one is held',
     before: { b: text(THEIRS) },
@@ -66,7 +233,7 @@ export const ACQUIRE_MULTI_ROWS: readonly Row[] = [
     before: { b: text(THEIRS), c: text(THEIRS, LONGER) },
     call: wait(),
     reply: ['taken', TTL, 0, THEIR_ID, OWNER, `,${THEIR_ID},${THEIR_ID}`],
-    after: { b: text(THEIRS), c: text(THEIRS, LONGER), ...waiting([US], 'b') },
+    after: { b: text(THEIRS), c: text(THEIRS, LONGER), ...queuedFor('b') },
   },
   {
     rule: 'tells a caller that polls when the last key expires',
@@ -76,7 +243,7 @@ export const ACQUIRE_MULTI_ROWS: readonly Row[] = [
   },
   {
     rule: 'gives no position while another library holds the awaited key',
-    before: { b: OTHER_LIBRARY, c: text(THEIRS, LONGER), ...waiting([US], 'b') },
+    before: { b: OTHER_LIBRARY, c: text(THEIRS, LONGER), ...queuedFor('b') },
     call: wait(),
     reply: ['taken', LONGER, -1, '01234567', '', `,01234567,${THEIR_ID}`],
   },
@@ -85,7 +252,7 @@ export const ACQUIRE_MULTI_ROWS: readonly Row[] = [
     before: { a: TWO_READERS, b: text(THEIRS) },
     call: wait(),
     reply: ['taken', TTL, 0, THEIR_ID, OWNER, `2 ${holderIdSum(READER_A, READER_B)},${THEIR_ID},`],
-    after: { a: TWO_READERS, b: text(THEIRS), ...waiting([US], 'b') },
+    after: { a: TWO_READERS, b: text(THEIRS), ...queuedFor('b') },
   },
   {
     rule: 'describes the first key if readers have all the held ones',
@@ -105,28 +272,28 @@ export const ACQUIRE_MULTI_ROWS: readonly Row[] = [
     before: { b: text(THEIRS) },
     call: wait({ reserveMs: RESERVE_MS }),
     reply: B_IS_TAKEN,
-    after: { a: OUR_RESERVATION, b: text(THEIRS), ...waiting([US], 'b') },
+    after: { ...RESERVING_A, b: text(THEIRS), ...queuedFor('b') },
   },
   {
     rule: 'also reserves keys while the awaited one is reserved for another waiter',
     before: reservedFor(FIRST, 'b'),
     call: wait({ reserveMs: RESERVE_MS }),
     reply: ['taken', RESERVATION_MS, 0, '', '', `,${RESERVED_PREFIX},`],
-    after: { a: OUR_RESERVATION, ...reservedFor(FIRST, 'b'), ...waiting([US], 'b') },
+    after: { ...RESERVING_A, ...reservedFor(FIRST, 'b'), ...queuedFor('b') },
   },
   {
     rule: 'gives its reservations up while it waits for a slow holder',
     before: { a: OUR_RESERVATION, b: text(THEIRS) },
     call: wait({ reserveMs: RESERVE_MS, slowHolderId: THEIR_ID }),
     reply: B_IS_TAKEN,
-    after: { b: text(THEIRS), ...waiting([US], 'b') },
+    after: { b: text(THEIRS), ...queuedFor('b') },
   },
   {
     rule: 'passes a key that it cannot use yet to the next waiter',
     before: { ...reservedFor(US, 'a'), ...waiting([LATER], 'a'), b: text(THEIRS) },
     call: wait(),
     reply: B_IS_TAKEN,
-    after: { ...reservedFor(LATER, 'a'), b: text(THEIRS), ...waiting([US], 'b') },
+    after: { ...reservedFor(LATER, 'a'), b: text(THEIRS), ...queuedFor('b') },
     messages: [notice(LATER, 'a')],
   },
   {

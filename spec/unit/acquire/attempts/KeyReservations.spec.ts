@@ -36,6 +36,23 @@ describe('The free keys of a multi-key call that waits for another key', () => {
     }
   });
 
+  it('are not reserved for the time spent in line if a local call holds one of the keys', () => {
+    const reservations = new KeyReservations(true);
+    reservations.beforeAttempt({ hasLocallyHeldKey: true });
+    failAttempt(reservations, 'first');
+    failAttempt(reservations, 'first');
+    clock.tick(40);
+    expect(reservations.nextRequest(500).reserveMs).to.equal(20);
+  });
+
+  it('are given up at once in a crowd if the readers of the other key were there at the first refusal', () => {
+    const reservations = new KeyReservations(true);
+    reservations.onContended('shop', false, ['shop', '2 1234'], 0);
+    reservations.nextRequest(500);
+    reservations.onContended('reader', false, ['', '2 1234'], 1);
+    expect(reservations.reservedUntilMs).to.equal(performance.now());
+  });
+
   it('are not reserved for longer by a retry that meets the same holder', () => {
     const reservations = new KeyReservations(true);
     failAttempt(reservations, 'first');

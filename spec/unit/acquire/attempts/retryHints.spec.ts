@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { createSandbox } from 'sinon';
-import { msUntilExpiry } from '../../../../lib/acquire/attempts/retryHints';
+import { awaitedKeyIndex, msUntilExpiry } from '../../../../lib/acquire/attempts/retryHints';
 import { MasterError } from '../../../../lib/protocol/errors';
 import type { MasterVote, Vote } from '../../../../lib/quorum/Votes';
 
@@ -75,6 +75,24 @@ describe('The wait for a contended lock to expire', () => {
     it(`is staggered by ${random * 20} ms for a call without a position if the random number is ${random}`, () => {
       sandbox.stub(Math, 'random').returns(random);
       expect(waitMs(1, taken(100, null))).to.equal(101 + random * 20);
+    });
+  }
+});
+
+describe('The key that a list waits for', () => {
+  for (const [title, fingerprints, expected] of [
+    ['the one on whose holder the masters agree', [',h', ',h'], 1],
+    ['unknown if they name holders of different keys', ['h,', ',h'], -1],
+    ['the held one if another master names a reservation', [',next:', 'h,'], 0],
+    ['the last one if they name only reservations', ['next:,', ',next:'], 1],
+  ] as const) {
+    it(`is ${title}`, () => {
+      const masterVotes = fingerprints.map((fingerprint) => ({
+        address: 'm',
+        vote: { ...taken(100), fingerprint, holderId: fingerprint.includes('h') ? 'h' : null },
+      }));
+
+      expect(awaitedKeyIndex({ kind: 'taken', masterVotes })).to.equal(expected);
     });
   }
 });
