@@ -3,7 +3,7 @@ import type { RedisLock } from '../../../lib';
 import { takeFromYoungerList } from '../../support/crossedReservations';
 import { existsOnAll, LONG, useLocks, useMasters } from '../../support/locks';
 import { until } from '../../support/until';
-import { acquireEverywhere, inBackground, NO_POLLING, untilWaiting } from '../../support/waiting';
+import { acquireEverywhere, inBackground, NO_POLLING, rejectionOf, untilWaiting } from '../../support/waiting';
 
 for (const size of [1, 3]) {
   describe(`A list of two keys, on ${size} masters`, () => {
@@ -19,6 +19,17 @@ for (const size of [1, 3]) {
       await takeFromYoungerList(lock, await open(), masters, async () => {
         expect((await lock.list(null, '*')).map(({ key }) => key)).to.deep.equal(['crossed:a']);
       });
+    });
+
+    it('is told which key is busy, and whether it is held or reserved @real-masters', async () => {
+      const lock = await open({ key_prefix: 'app:', owner: 'billing' });
+      const messageFor = async (...keys: string[]): Promise<string> =>
+        String(await rejectionOf(lock.mutex(keys).acquire({ timeout: 0 })));
+      await setEverywhere('app:b', 'next:+subscribed0 waiter', 'PX', LONG);
+      await lock.mutex('c').acquire();
+
+      expect(await messageFor('b', 'a')).to.contain('key "b" is reserved for a waiter');
+      expect(await messageFor('d', 'c')).to.contain('key "c" is held by billing');
     });
 
     const OCCUPANTS: Record<string, (lock: RedisLock) => Promise<unknown>> = {
