@@ -1,6 +1,6 @@
 /**
  * `npm run check:runtimes`: runs the contract on several runtimes, because the specs run only on the installed version
- * of Node. It installs the packed tarball and the runtimes from npm into an empty project. The oldest runtime gets the
+ * of Node. It installs the packed tarball and the runtimes from npm into an empty project. The oldest Node.js gets the
  * oldest ioredis that the package allows, and the other runtimes get the newest.
  *
  * To choose the runtimes: `npm run check:runtimes -- node@22 node@26`.
@@ -13,7 +13,8 @@ import { check, inFolder, run } from './steps.mjs';
 import { install, pack, ROOT } from './tarball.mjs';
 
 const OLDEST = 'node@20.19';
-const RUNTIMES = [OLDEST, NEWEST_NODE, 'bun@1', 'deno@2'];
+/** The oldest version of each runtime that the README names, and the newest. */
+const RUNTIMES = [OLDEST, NEWEST_NODE, 'bun@1.2', 'bun@1', 'deno@2.5', 'deno@2'];
 
 /** @param runtimes the project in which the runtimes are installed */
 function runContract(project, runtimes, { requested, binary, options }) {

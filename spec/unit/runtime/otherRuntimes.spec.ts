@@ -1,14 +1,16 @@
 /** These specs only pretend to run on Bun and Deno. `npm run check:runtimes` uses the real ones. */
+import net from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'chai';
 import { createSandbox } from 'sinon';
+import { SocketConnector } from '../../../lib/master/connection/SocketConnector';
 import { busyClockMs } from '../../../lib/runtime/loadClocks';
 import { afterPendingIo } from '../../../lib/runtime/Timer';
 
-for (const [runtime, turns, busyMs] of [
-  ['Node.js', 1, 0],
-  ['Bun', 2, 1_000],
-  ['Deno', 64, 1_000],
+for (const [runtime, turns, busyMs, sharesBuffer] of [
+  ['Node.js', 1, 0, true],
+  ['Bun', 2, 1_000, false],
+  ['Deno', 64, 1_000, false],
 ] as const) {
   describe(`On ${runtime}`, () => {
     const sandbox = createSandbox();
@@ -37,6 +39,13 @@ for (const [runtime, turns, busyMs] of [
       clock.next();
 
       expect(callback.callCount).to.equal(1);
+    });
+
+    it(`a socket without TLS reads into ${sharesBuffer ? 'the shared buffer' : 'its own buffers'}`, async () => {
+      const connect = sandbox.stub(net, 'connect').returns(new net.Socket().destroy());
+      await new SocketConnector({ host: '127.0.0.1', port: 1 }).connect();
+
+      expect(connect.calledOnceWith(sandbox.match.has('onread'))).to.equal(sharesBuffer);
     });
 
     it(`the busy clock counts ${busyMs} ms of a second without CPU time`, () => {
