@@ -247,7 +247,7 @@ describe('An encrypted connection', () => {
     const { value: reasons, awakeMs } = await timed(() =>
       Promise.all([plain, connectionsTo(false)].map((connections) => reasonOf(connections, SHORT_TIMEOUTS))),
     );
-    expect(reasons[0]).to.match(/: unreachable \(.* TLS handshake: check that this port has TLS enabled\)/);
+    expect(reasons[0]).to.match(/: unreachable \(.* TLS handshake: .*check that this port has TLS enabled\)/);
     expect(reasons[1]).to.match(/: unreachable \(.* before the server answered: if the port requires TLS, .* HELLO /);
     expect(awakeMs).to.be.below(4000 + 500);
   });

@@ -108,11 +108,15 @@ describe('The procedures of the manual, with the ACL file', function () {
     expect(await runJobs(updated, [a, b, d]), 'after the replacement').to.deep.equal([]);
   });
 
-  /** Sends a command with the runbook's `redis-cli` line. */
+  /** Sends a command with the runbook's `redis-cli` line, in its form for a server without TLS. */
   function redisCli({ host, port }: RedisServer, ...command: readonly string[]): string {
     const runbook = readFileSync(join(ROOT, 'docs', 'on-call.md'), 'utf8');
     const [, line = ''] = /`redis-cli ([^`]+)`/.exec(runbook) ?? expect.fail('the runbook has no such line');
-    const args = line.replace('HOST', host).replace('PORT', String(port)).split(' ');
+    const args = line
+      .replace(' --tls --cacert FILE', '')
+      .replace('HOST', host)
+      .replace('PORT', String(port))
+      .split(' ');
     return execFileSync('redis-cli', [...args, ...command], { input: 'ADMIN_PASSWORD\n', encoding: 'utf8' });
   }
 

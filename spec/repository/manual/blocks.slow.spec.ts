@@ -43,11 +43,8 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
     "const lock = new RedisLock('rediss://user:password@redis.example.com:6379', { key_prefix: 'locks:' });",
     'a test below parses it',
   ],
-  [
-    'until redlock status --all; do sleep 1; done',
-    'examples/procedures.slow.spec.ts repeats that command between restarts',
-  ],
   ['port 0', 'production.slow.spec.ts runs it'],
+  ['until redlock status --all --config admin.json; do sleep 1; done', 'likewise'],
   ['{', 'likewise'],
   ["import { readFileSync } from 'node:fs';", 'likewise'],
   ['redlock list --config locks.json', 'likewise'],

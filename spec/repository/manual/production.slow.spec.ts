@@ -1,16 +1,18 @@
 /**
- * Runs "A complete setup" of docs/operations.md with its own timeouts. Only the addresses and paths are replaced, and
- * the work where a test needs it to last or to fail.
+ * Runs the setup and the commands of docs/operations.md with the service's own timeouts. Only the addresses, the paths
+ * and the placeholder for the work are replaced.
  */
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
-import type { ChildProcess } from 'node:child_process';
+import { execFileSync, type ChildProcess } from 'node:child_process';
 import { expect } from 'chai';
 import { ACL_FILE, asAdmin, assertNothingDenied } from '../../support/aclFile';
-import { useCommand } from '../../support/command';
+import { REDLOCK, useCommand } from '../../support/command';
 import { freePort } from '../../support/freePort';
 import { pageAt, ROOT } from '../../support/pages';
+import { redisCli } from '../../support/redisCli';
 import { RedisServer } from '../../support/RedisServer';
 import { PATIENT_MS, until } from '../../support/until';
 import { blockWith, replaced } from './fragments';
@@ -18,31 +20,31 @@ import { Programs } from './programs';
 
 const PAGE = 'docs/operations.md';
 const WORK = "sleep(100, 'done', { signal })";
+const STUCK_WORK = "new Promise(() => console.log('working'))";
+const CERTIFICATES = join(ROOT, 'spec/support/certificates');
 
 const fileWith = (text: string): string =>
-  blockWith(PAGE, text)
-    .text.replace('/etc/redis/users.acl', ACL_FILE)
-    .replaceAll('/etc/redis', join(ROOT, 'spec/support/certificates'));
+  blockWith(PAGE, text).text.replace('/etc/redis/users.acl', ACL_FILE).replaceAll('/etc/redis', CERTIFICATES);
 
 describe('The complete production setup', function () {
   this.timeout(300_000);
-  const redlock = useCommand(() => '');
+  const startCommand = useCommand(() => '');
   const servers: RedisServer[] = [];
   const children: ChildProcess[] = [];
   let programs: Programs;
-  let config: string;
+  let tlsPorts: Map<string, string>;
 
   beforeEach(async () => {
     programs = new Programs();
-    config = fileWith('"connections"');
+    tlsPorts = new Map();
     for (const host of ['redis-a', 'redis-b', 'redis-c']) {
       const port = String(await freePort());
       // RedisServer adds a plain port, through which only the spec looks at the data.
       const settings = replaced(replaced(fileWith('tls-port'), '6379', port), '/var/lib/redis', '.');
       servers.push(await RedisServer.start({ config: settings }));
-      config = replaced(config, `${host}:6379`, `127.0.0.1:${port}`);
+      tlsPorts.set(host, port);
     }
-    writeFileSync(join(programs.folder, 'locks.json'), config);
+    writeConfig('locks.json', fileWith('APP_PASSWORD'));
   });
   afterEach(async () => {
     for (const child of children.splice(0)) child.kill('SIGKILL');
@@ -52,6 +54,11 @@ describe('The complete production setup', function () {
 
   const eventually = (check: () => boolean | Promise<boolean>, what: string): Promise<void> =>
     until(check, what, PATIENT_MS);
+
+  function writeConfig(name: string, printed: string): void {
+    const text = printed.replace(/([\w-]+):6379/g, (_, host: string) => `127.0.0.1:${tlsPorts.get(host)}`);
+    writeFileSync(join(programs.folder, name), text);
+  }
 
   async function startService(work?: string) {
     const port = await freePort();
@@ -69,19 +76,19 @@ describe('The complete production setup', function () {
     const metrics = async (): Promise<string> => (await get('/metrics')).text();
     await eventually(async () => child.exitCode !== null || (await status('/ready')) === 200, 'the service is ready');
     expect(child.exitCode, log.errors).to.equal(null);
-    return { child, log, status, metrics };
+    return { child, port, log, get, status, metrics };
   }
 
-  /** Runs a command line that must succeed, and returns its output. */
+  /** Runs a line of shell that must succeed, and returns its output. */
   async function run(line: string): Promise<string> {
-    const [, ...args] = line.split(' ').map((arg) => (arg.endsWith('.json') ? join(programs.folder, arg) : arg));
-    const { code, output, errors } = await redlock(args).ended;
+    const script = `redlock() { '${REDLOCK.join("' '")}' "$@"; }; cd '${programs.folder}' && ${line}`;
+    const { code, output, errors } = await startCommand([script], '', ['sh', '-c']).ended;
     expect(code, errors).to.equal(0);
     return output;
   }
 
-  async function copiesOfLock(): Promise<number> {
-    const found = await Promise.all(servers.map((server) => asAdmin(server, 'EXISTS', 'app:orders/17')));
+  async function copiesOfLock(key = 'orders/17'): Promise<number> {
+    const found = await Promise.all(servers.map((server) => asAdmin(server, 'EXISTS', `app:${key}`)));
     return found.filter(Boolean).length;
   }
 
@@ -118,7 +125,7 @@ describe('The complete production setup', function () {
   });
 
   it('has commands that find a stuck lock and free it', async () => {
-    const [stuck, other] = [await startService('new Promise(() => {})'), await startService()];
+    const [stuck, other] = [await startService(STUCK_WORK), await startService()];
     void stuck.status('/orders/17');
     await eventually(async () => (await copiesOfLock()) >= 2, 'the lock is held');
     expect(await other.status('/orders/17')).to.equal(409);
@@ -134,12 +141,96 @@ describe('The complete production setup', function () {
     await assertNothingDenied(servers);
   });
 
-  it('passes the check before a restart with a copy of its file for admin', async () => {
-    await startService();
-    const asOperator = replaced(replaced(config, '"app"', '"admin"'), 'APP_', 'ADMIN_');
-    writeFileSync(join(programs.folder, 'admin.json'), replaced(asOperator, '"key_prefix": "app:",', ''));
+  it('has a loop that ends when a restarted master can vote again', async () => {
+    writeConfig('admin.json', fileWith('ADMIN_PASSWORD'));
+    const { status } = await startService();
 
-    expect((await run('redlock status --all --config admin.json')).match(/ ready /g)).to.have.lengthOf(3);
+    for (const server of servers) {
+      await server.restart();
+      expect(await run(blockWith(PAGE, 'until redlock').text)).to.match(/(?: ready .*\n.*){3}/);
+      expect(await status('/orders/17')).to.equal(200);
+    }
+  });
+
+  it("gives admin the service's settings, except for the user and the prefix", () => {
+    const asOperator = replaced(replaced(fileWith('APP_PASSWORD'), '"app"', '"admin"'), 'APP_', 'ADMIN_');
+
+    expect(fileWith('ADMIN_PASSWORD')).to.equal(replaced(asOperator, '"key_prefix": "app:", ', ''));
+  });
+
+  it("can be reached with the runbook's redis-cli line", async () => {
+    const [, line = ''] = /`redis-cli ([^`]+)`/.exec(pageAt('docs/on-call.md').text) ?? expect.fail();
+    const values: Record<string, string | undefined> = {
+      HOST: '127.0.0.1',
+      PORT: tlsPorts.get('redis-a'),
+      FILE: join(CERTIFICATES, 'authority.crt'),
+    };
+    const args = [...line.split(' ').map((word) => values[word] ?? word), 'INFO', 'server'];
+
+    const output = execFileSync(await redisCli(), args, { input: 'ADMIN_PASSWORD\n', encoding: 'utf8' });
+    expect(output).to.include('uptime_in_seconds');
+  });
+
+  it('names a hang as a possible cause if a master does not answer the TLS handshake', async () => {
+    await startService();
+    await servers[0]?.pause();
+    const { log } = await startService();
+
+    await eventually(() => log.errors.includes('TLS handshake'), 'the master is reported');
+    expect(log.errors).to.match(/unreachable .* hung/);
+  });
+
+  for (const [name, result] of Object.entries({ 'an object': { id: 17 }, 'a number': 17, nothing: undefined })) {
+    it(`responds with JSON and keeps running if the work returns ${name}`, async () => {
+      const { get, status } = await startService(`Promise.resolve(${JSON.stringify(result)})`);
+      const response = await get('/orders/17');
+
+      expect([response.status, response.headers.get('content-type')]).to.deep.equal([200, 'application/json']);
+      expect(await response.json()).to.deep.equal(result ?? null);
+      expect(await status('/ready')).to.equal(200);
+    });
+  }
+
+  it('responds with 500 and keeps running if the result cannot be written as JSON', async () => {
+    const { status } = await startService('Promise.resolve({ id: 17n })');
+
+    expect([await status('/orders/17'), await status('/ready')]).to.deep.equal([500, 200]);
+  });
+
+  // The three services share one test, so that the real deadline has to pass only once.
+  it('exits at its deadline despite stuck work or a silent connection, and frees no lock that is in use', async () => {
+    const [awaited, abandoned, idle] = [
+      await startService(STUCK_WORK),
+      await startService(STUCK_WORK),
+      await startService(),
+    ];
+    void awaited.status('/orders/17');
+    const impatient = connect(abandoned.port, '127.0.0.1');
+    impatient.write('GET /orders/18 HTTP/1.1\r\nHost: localhost\r\n\r\n');
+    await once(
+      connect(idle.port, '127.0.0.1').on('error', () => {}),
+      'connect',
+    );
+    expect(await idle.status('/orders/19')).to.equal(200);
+    await eventually(
+      () => [awaited, abandoned].every(({ log }) => log.output.includes('working')),
+      'the work has begun',
+    );
+    // Without its client, this request no longer delays `server.close`, so only the drain protects its lock.
+    impatient.destroy();
+
+    const services = [awaited, abandoned, idle];
+    for (const { child } of services) child.kill('SIGTERM');
+    await eventually(
+      () => services.every(({ child }) => child.exitCode !== null && child.stderr.readableEnded),
+      'the services exit',
+    );
+
+    for (const key of ['orders/17', 'orders/18']) expect(await copiesOfLock(key), key).to.be.at.least(2);
+    for (const { child, log } of services) {
+      expect(child.exitCode).to.equal(1);
+      expect(log.errors).to.include('shutdown');
+    }
   });
 
   it('responds with 500 and logs the error if the work fails', async () => {

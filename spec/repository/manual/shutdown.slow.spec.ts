@@ -121,7 +121,22 @@ describe('The recipe for shutting down', function () {
       .and.not.include('late write');
   });
 
-  /** Each handler that waits without a limit, with something to close that never finishes. */
+  it('a server of node:http with a stuck request exits at the deadline, and leaves its lock to expire', async () => {
+    const server = `
+      import { createServer, get } from 'node:http';
+      const stuck = () => new Promise(() => console.log('working'));
+      const server = createServer(() => lock.mutex('account').withLock(stuck));
+      server.listen(0, '127.0.0.1', () => get({ host: '127.0.0.1', port: server.address().port }));`;
+    start(createLock(), server, replaced(recipeOn('docs/locks.md'), '25_000', '100'));
+    await printed('working');
+    child.kill('SIGTERM');
+
+    expect(await once(child, 'close')).to.deep.equal([1, null]);
+    expect(output).to.include('shutdown');
+    expect(await isLocked()).to.equal(true);
+  });
+
+  /** Each handler that waits for a server or a worker, with something to close that never finishes. */
   const NEVER_CLOSING: Readonly<Record<string, () => readonly string[]>> = {
     'node:http': () => [
       createLock(),
