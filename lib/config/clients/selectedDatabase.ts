@@ -69,8 +69,8 @@ export async function selectedDatabase(
   }
   const warning =
     `The client in ${path} was created for database ${fallback} but has selected database ${db}, so the lock uses ` +
-    `database ${db}. Earlier releases of this library use database ${fallback} for this client and do not see these ` +
-    `locks, so stop any process that still runs one. To remove this warning, create the client for database ${db}`;
+    `database ${db}. A process whose lock opens before the select() uses database ${fallback}, and does not see ` +
+    `these locks. To remove this warning, create the client for database ${db}`;
   return { db, warning: conflict ?? (db === fallback ? null : warning) };
 }
 

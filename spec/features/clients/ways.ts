@@ -61,7 +61,7 @@ const fromSocket = ({ create, port }: Scene): Client => create({ socket: { host,
 const ioredis = ({ create, url }: Scene): Client => create(url);
 const select = (client: Client): unknown => client.select(2);
 const duplicateElsewhere = (client: Client, { otherUrl }: Scene): Client => client.duplicate({ url: otherUrl });
-const selected = { warning: /Earlier releases/, isTogether: true } as const;
+const selected = { warning: /but has selected database/, isTogether: true } as const;
 
 const IOREDIS: Record<string, Way> = {
   'a URL': { make: ({ create, url }) => create(`${url}/2`) },
