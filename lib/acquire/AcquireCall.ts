@@ -10,7 +10,7 @@ export interface AcquireCall {
   readonly request: AcquireRequest;
   /** Decides when the call gives up. */
   readonly budget: CallBudget;
-  /** The call's entry in its local queue. Whatever wakes the call does so through this entry. */
+  /** The call's entry in its local queue. Between attempts, the call is woken through this entry. */
   readonly waiter: LocalWaiter;
   /** The call sleeps through this object, so that its signal and `close` end the sleep. */
   readonly cancellation: Cancellation;

@@ -8,11 +8,11 @@ describe('The timeout of a call in a process that was busy for 300 ms and idle f
   beforeEach(() => void (clock = sinon.useFakeTimers({ toFake: ['performance'] })));
   afterEach(() => clock.restore());
 
-  function pausedMs(pausesInBacklog: boolean, hasMetBacklog: boolean): number {
+  function pausedMs(extendsInBacklog: boolean, hasMetBacklog: boolean): number {
     const timing = { idleTime: 0 };
     Object.defineProperty(performance, 'nodeTiming', { value: timing });
     clock.tick(5_000);
-    const budget = new CallBudget(BUDGET_OPTIONS, { sinceMs: Infinity }, { timeoutMs: 1_000, pausesInBacklog });
+    const budget = new CallBudget(BUDGET_OPTIONS, { sinceMs: Infinity }, { timeoutMs: 1_000, extendsInBacklog });
     if (hasMetBacklog) budget.onBacklog();
     clock.tick(800);
     timing.idleTime = 500;
