@@ -192,6 +192,14 @@ const RESERVING_ROWS: readonly Row[] = [
     reply: ['taken', RESERVATION_MS, 1, '', '', `,${RESERVED_PREFIX},`],
   },
   {
+    rule: 'reserves behind other waiters if it cannot tell its own age',
+    before: { b: text(THEIRS), ...waiting([FIRST, SECOND], 'b') },
+    acl: '-time',
+    call: wait({ reserveMs: RESERVE_MS }),
+    reply: ['taken', TTL, -1, THEIR_ID, OWNER, `,${THEIR_ID},`],
+    after: { a: OUR_RESERVATION, b: text(THEIRS), ...waiting([FIRST, SECOND], 'b') },
+  },
+  {
     rule: 'records no age for a caller that polls',
     before: { b: text(THEIRS) },
     call: wait({ reserveMs: RESERVE_MS }, POLLING),
