@@ -55,6 +55,7 @@ describe('The cause that LOCK_TIMEOUT names', () => {
       [{ ...HELD, fingerprint: 'h1,h2', position: null }],
       'held by billing:',
     ],
+    ['the only busy key with its TTL', LIST, [{ ...HELD, fingerprint: 'h1,', position: null }], 'for another 90 ms'],
     ['no key, if a value contains a comma', LIST, [{ holderId: ',2', fingerprint: ',2,' }], 'which is held by'],
     [
       'no particular key of a list as lacking an expiry',

@@ -84,6 +84,15 @@ describe('A place in the lines of several keys', () => {
     });
   }
 
+  it('wakes the calls ahead only if it is the first to sleep in their line', () => {
+    const [first, next] = formLine();
+    const wake = sinon.spy(first, 'wake');
+    next.place.beforeSleep();
+    joinAsFifth().place.beforeSleep();
+
+    expect(wake.args).to.deep.equal([['recheck']]);
+  });
+
   it('is not overtaken on a key without a crowd', () => {
     const [first, next] = formLine();
     join(['c']);
