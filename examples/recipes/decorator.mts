@@ -1,6 +1,7 @@
 /**
- * A method decorator that runs the method under a mutex. It uses the standard decorators of TypeScript 5. For NestJS and other
- * code with `experimentalDecorators`, use nestjs-decorator.mts, which also keeps the metadata of the other decorators.
+ * A method decorator that runs the method under a mutex. It uses the standard decorators of TypeScript 5, and takes no lock if
+ * `experimentalDecorators` is on. For NestJS and other code with that option, use nestjs-decorator.mts, which also keeps the
+ * metadata of the other decorators.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RedisLock, type MutexOptions } from 'pip-services4-redlock-node';
