@@ -15,6 +15,7 @@ import { pageAt, ROOT } from '../../support/pages';
 import { redisCli } from '../../support/redisCli';
 import { RedisServer } from '../../support/RedisServer';
 import { PATIENT_MS, until } from '../../support/until';
+import { keepRequesting } from './busyClients';
 import { blockWith, replaced } from './fragments';
 import { Programs } from './programs';
 
@@ -231,6 +232,20 @@ describe('The complete production setup', function () {
       expect(child.exitCode).to.equal(1);
       expect(log.errors).to.include('shutdown');
     }
+  });
+
+  it('exits before its deadline although clients keep sending requests on their connections', async () => {
+    const { child, port } = await startService('sleep(400 + 200 * Math.random())');
+    const statuses: number[] = [];
+    const clients = Array.from({ length: 16 }, (_, order) =>
+      keepRequesting(port, `/orders/${order}`, (status) => statuses.push(status)),
+    );
+    await eventually(() => statuses.length >= 2 * clients.length, 'the clients are being served');
+    child.kill('SIGTERM');
+
+    expect(await once(child, 'exit')).to.deep.equal([0, null]);
+    await Promise.all(clients);
+    expect([...new Set(statuses)]).to.deep.equal([200]);
   });
 
   it('responds with 500 and logs the error if the work fails', async () => {

@@ -8,6 +8,7 @@ import { expect } from 'chai';
 import { freePort } from '../../support/freePort';
 import { GENEROUS_TIMEOUTS, useMasters } from '../../support/locks';
 import { limitToBeat, PATIENT_MS, until } from '../../support/until';
+import { keepRequesting } from './busyClients';
 import { blockWith, partBefore, replaced } from './fragments';
 import { pageAt } from '../../support/pages';
 import { Programs } from './programs';
@@ -121,26 +122,71 @@ describe('The recipe for shutting down', function () {
       .and.not.include('late write');
   });
 
-  it('a server of node:http with a stuck request exits at the deadline, and leaves its lock to expire', async () => {
-    const server = `
-      import { createServer, get } from 'node:http';
-      const stuck = () => new Promise(() => console.log('working'));
-      const server = createServer(() => lock.mutex('account').withLock(stuck));
-      server.listen(0, '127.0.0.1', () => get({ host: '127.0.0.1', port: server.address().port }));`;
-    start(createLock(), server, replaced(recipeOn('docs/locks.md'), '25_000', '100'));
-    await printed('working');
-    child.kill('SIGTERM');
+  /** Each recipe for an HTTP server, as a service that responds to `/pay` with the result of a function `pay`. */
+  const SERVICES: Readonly<Record<string, (port: number) => string>> = {
+    'node:http': (port) => `
+      import { createServer } from 'node:http';
+      const server = createServer({ keepAliveTimeout: ${KEEP_ALIVE_MS} }, (_request, response) => {
+        pay().then((result) => response.end(result), (error) => response.end(error.code));
+      }).listen(${port}, '127.0.0.1', () => console.log('listening'));
+      ${recipeOn('docs/locks.md')}`,
+    Fastify: (port) => `
+      ${partBefore(recipeOn('docs/recipes.md'), '// A real service')}
+      app.get('/pay', () => pay());
+      await app.listen({ port: ${port}, host: '127.0.0.1' });
+      console.log('listening');`,
+  };
 
-    expect(await once(child, 'close')).to.deep.equal([1, null]);
-    expect(output).to.include('shutdown');
-    expect(await isLocked()).to.equal(true);
-  });
+  for (const [name, service] of Object.entries(SERVICES)) {
+    for (const client of ['waits', 'has disconnected']) {
+      it(`a ${name} service leaves the lock of stuck work to expire if its client ${client}`, async () => {
+        const port = await freePort();
+        const pay =
+          "const pay = () => lock.mutex('account').withLock(() => new Promise(() => console.log('working')));";
+        // The deadline and the drain are shortened alike, so that they keep their order.
+        const quickService = service(port).replace(/\b(\d+)_000\b/g, (_, seconds: string) => `${seconds}0`);
+        start(createLock(), pay, quickService);
+        await printed('listening');
+        const request = get({ host: '127.0.0.1', port, path: '/pay' }).on('error', () => {});
+        await printed('working');
+        if (client === 'has disconnected') request.destroy();
+        child.kill('SIGTERM');
+        await until(() => child.exitCode !== null && child.stderr.readableEnded, 'the process exits', PATIENT_MS);
+
+        expect([child.exitCode, await isLocked()], output).to.deep.equal([1, true]);
+        expect(output).to.include('shutdown');
+      });
+    }
+
+    it(`a ${name} service exits although clients keep sending requests on their connections`, async () => {
+      const port = await freePort();
+      const pay = "const pay = () => lock.mutex(String(Math.random())).withLock(() => sleep(300, 'paid'));";
+      start(createLock(), pay, service(port));
+      await printed('listening');
+      let responseCount = 0;
+      const clients = Array.from({ length: 16 }, () => keepRequesting(port, '/pay', () => (responseCount += 1)));
+      await until(() => responseCount >= clients.length, 'the clients are being served', PATIENT_MS);
+      child.kill('SIGTERM');
+
+      expect(await once(child, 'close'), output).to.deep.equal([0, null]);
+      await Promise.all(clients);
+    });
+
+    for (const signal of ['SIGTERM', 'SIGINT'] as const) {
+      it(`a ${name} service answers the requests on its keep-alive connections, and exits on ${signal}`, async () => {
+        const port = await freePort();
+        start(createLock(), WORK, 'const pay = () => charge(lock);', service(port));
+
+        await expectRequestsToFinish(port, signal);
+      });
+    }
+  }
 
   /** Each handler that waits for a server or a worker, with something to close that never finishes. */
   const NEVER_CLOSING: Readonly<Record<string, () => readonly string[]>> = {
     'node:http': () => [
       createLock(),
-      'const server = { close() {}, closeIdleConnections() {} };',
+      'const server = { close() {}, closeIdleConnections() {}, prependListener() {} };',
       recipeOn('docs/locks.md'),
     ],
     Fastify: () => [createLock(), partBefore(recipeOn('docs/recipes.md'), '// A real service'), 'app.close = hang;'],
@@ -162,29 +208,6 @@ describe('The recipe for shutting down', function () {
   }
 
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
-    it(`a server of node:http answers the requests on its keep-alive connections, and exits on ${signal}`, async () => {
-      const port = await freePort();
-      const server = `
-      import { createServer } from 'node:http';
-      const server = createServer({ keepAliveTimeout: ${KEEP_ALIVE_MS} }, (_request, response) => {
-        charge(lock).then((result) => response.end(result), (error) => response.end(error.code));
-      }).listen(${port}, '127.0.0.1', () => console.log('listening'));`;
-      start(createLock(), WORK, server, recipeOn('docs/locks.md'));
-
-      await expectRequestsToFinish(port, signal);
-    });
-
-    it(`a Fastify service answers the requests on its keep-alive connections, and exits on ${signal}`, async () => {
-      const port = await freePort();
-      const listen = `
-      app.get('/pay', () => charge(lock));
-      await app.listen({ port: ${port}, host: '127.0.0.1' });
-      console.log('listening');`;
-      start(createLock(), WORK, partBefore(recipeOn('docs/recipes.md'), '// A real service'), listen);
-
-      await expectRequestsToFinish(port, signal);
-    });
-
     // After its hooks, Nest ends the process with the signal that it has received.
     for (const [file, ending] of Object.entries({ 'bullmq.mts': 0, 'nestjs.mts': signal })) {
       it(`the worker of ${file} finishes its running jobs, leaves the others in the queue, and exits on ${signal}`, async () => {
