@@ -82,17 +82,30 @@ export class MemoryQueues {
     this.#lists.set(keepaliveName(key, list.waiterId), list);
   }
 
-  isReservedForYoungerList(key: string, caller: WaitingList): boolean {
+  /**
+   * Whether the key is reserved for a younger list that has to give way, as in `acquireMulti.lua`.
+   *
+   * @param hasReservation whether another of the caller's keys is reserved for the caller
+   */
+  mayTake(key: string, caller: WaitingList, hasReservation: boolean): boolean {
     const reservation = this.keys.holdersOf(key).find(isReservation);
     const rival = reservation && this.#lists.get(keepaliveName(key, reservation.token.slice(RESERVED_PREFIX.length)));
-    if (rival === undefined) return false;
-    const isSameInstance = channelOf(rival.waiterId) === channelOf(caller.waiterId);
-    return isSameInstance ? rival.startedMs > caller.startedMs : rival.joinedMs > caller.joinedMs;
+    if (rival === undefined || rival.joinedMs <= caller.joinedMs) return false;
+    return hasReservation || channelOf(rival.waiterId) !== channelOf(caller.waiterId);
   }
 
-  isBehindTwoWaiters(key: string, { waiterId, startedMs }: WaitingCaller): boolean {
-    const [, second] = this.waitersOf(key);
-    return second !== undefined && second.waiterId !== waiterId && second.startedMs < startedMs;
+  /** @param reservedKey the awaited key, if it is reserved for another waiter */
+  isBehindTwoWaiters(keys: readonly string[], reservedKey: string | null, caller: WaitingCaller): boolean {
+    return keys.some((key) => this.#countWaitersAhead(key, caller) + (key === reservedKey ? 1 : 0) >= 2);
+  }
+
+  #countWaitersAhead(key: string, caller: WaitingCaller): number {
+    let aheadCount = 0;
+    for (const { waiterId, startedMs } of this.waitersOf(key).slice(0, MAX_EARLIER_WAITERS)) {
+      if (waiterId === caller.waiterId || startedMs >= caller.startedMs) break;
+      if (this.#isSubscribed(waiterId)) aheadCount += 1;
+    }
+    return aheadCount;
   }
 
   dequeue(key: string, waiterId: string): void {

@@ -74,8 +74,13 @@ end
 local isTakeable = {}
 if heldCount > 0 and waiterId then
   include('listAge')
+  -- Within one instance, only a list that has a reservation itself takes another. Otherwise a mere retry of a later
+  -- call could take the turn of an earlier one, which counts as younger because it has waited in line first.
+  local hasReservation = freeCount + heldCount < #KEYS
+  local ourInstance = RESERVED_PREFIX .. string.sub(waiterId, 1, INSTANCE_ID_LENGTH)
   for i, key in ipairs(KEYS) do
-    isTakeable[i] = holders[i] and isReservedForYoungerList(key, holders[i], waiterId, waitTime, localWaitMs)
+    local isRival = holders[i] and (hasReservation or string.sub(holders[i], 1, #ourInstance) ~= ourInstance)
+    isTakeable[i] = isRival and isReservedForYoungerList(key, holders[i], waitTime, localWaitMs)
     if isTakeable[i] then heldCount = heldCount - 1 end
   end
 end
@@ -124,29 +129,19 @@ if waiterId then
   include('reserve')
   include('listAge')
   position = enqueue(KEYS[awaited], waiterId, waitTime, queueTtlMs)
-  local startedMicros = waitStartMicros(waitTime)
   -- The keepalive of a caller that polls must stay empty.
-  local keepalive = position >= 0 and keepaliveWithAge(queueTtlMs, startedMicros, localWaitMs)
+  local keepalive = position >= 0 and keepaliveWithAge(queueTtlMs, waitTime, localWaitMs)
   if keepalive then redis.pcall('set', keepaliveKey(KEYS[awaited], waiterId), keepalive, 'PX', queueTtlMs) end
-
-  -- One older waiter does not count: the next call of a process with a backlog is always older, and would starve the
-  -- caller.
-  local function isBehindTwoWaiters()
-    -- The waiter for which the awaited key is reserved has left the queue, but is ahead of the caller too.
-    if isReserved and position > 0 then return true end
-    for _, key in ipairs(KEYS) do
-      local second = redis.pcall('zrange', queueKey(key), 1, 1, 'WITHSCORES')
-      if second[1] and second[1] ~= waiterId and tonumber(second[2]) < startedMicros then return true end
-    end
-    return false
-  end
 
   -- Without reservations, the caller would starve among clients that each want one of its keys. It reserves only keys
   -- that come before the awaited key, so two callers can never wait for each other's reservations. It reserves nothing
   -- while it waits for a slow holder, because the keys would be idle for all that time.
   local mayReserve = tonumber(reserveMs) > 0 and (isReserved or holderId ~= '' and holderId ~= slowHolderId)
   -- If every list of a backlog reserved keys, most keys would be idle, and the backlog would never end.
-  if mayReserve and startedMicros and isBehindTwoWaiters() then mayReserve = false end
+  if mayReserve then
+    include('waitersAhead')
+    mayReserve = not isBehindTwoWaiters(KEYS, isReserved and KEYS[awaited], waiterId, waitTime)
+  end
   for i, key in ipairs(KEYS) do
     if not holders[i] then
       if mayReserve and i < awaited then

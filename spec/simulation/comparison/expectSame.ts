@@ -20,8 +20,8 @@ const UNITS = [
   { min: 50_000, perSecond: 1000 },
 ];
 
-/** The keepalive of a list has a TTL and two times. */
-const LIST_KEEPALIVE = /^(\d+)\.(\d{16})(\d{16})$/;
+/** The keepalive of a list has a TTL and a time. */
+const LIST_KEEPALIVE = /^(\d+)\.(\d{16})$/;
 
 function isSame(real: unknown, simulated: unknown): boolean {
   if (real instanceof Error && simulated instanceof Error) return isSameError(real.message, simulated.message);

@@ -29,8 +29,8 @@ describe('Lists of keys from several hosts', () => {
     host.mutex(keys, { timeout }).withLock(() => sleep(60 + 80 * Math.random()));
 
   /** Lets another host take the key again and again, until that host is closed. */
-  async function keepBusy(key: string): Promise<void> {
-    const host = await masters.open({}, 1);
+  async function keepBusy(key: string, options: object = {}): Promise<void> {
+    const host = await masters.open(options, 1);
     const repeat = (): Promise<unknown> => use(host, [key]).then(repeat);
     void inBackground(repeat());
   }
@@ -62,6 +62,15 @@ describe('Lists of keys from several hosts', () => {
         await expectTransfersServed();
       });
     }
+  }
+
+  for (const polledKey of ['a', 'b']) {
+    it(`are served behind older calls for "${polledKey}" of hosts that get no notifications`, async () => {
+      for (const key of ['a', 'a', 'b', 'b']) await keepBusy(key);
+      for (let count = 0; count < 4; count += 1) await keepBusy(polledKey, { notify: false });
+
+      await expectTransfersServed();
+    });
   }
 
   it('are served behind older lists that wait for a key which stays held', async () => {

@@ -1,41 +1,41 @@
 --[[
   Compares the ages of lists, which are callers that want several keys.
 
-  Between two instances, a list's age counts from when it first joined a wait queue. If the time that it spent behind
-  other calls of its own instance counted too, an instance with a backlog would always have an older list, and take
-  every turn of the others. Within one instance, the age counts from the start of the wait, so its calls keep their
-  order.
+  A list's age counts from when it first joined a wait queue. If the time that it spent behind other calls of its own
+  process counted too, a process with a backlog would always have an older list, which would take every turn of the
+  lists that are already queued.
 
-  A release removes a waiter from the queue when it reserves the key. The keepalive remains, so a list stores both times
-  there, in microseconds and with MICROS_LENGTH digits each:
+  A release removes a waiter from the queue when it reserves the key. The keepalive remains, so a list stores the time
+  at which it joined there, in microseconds and with MICROS_LENGTH digits:
 
-    <TTL of the keepalive>.<started><joined>
+    <TTL of the keepalive>.<joined>
 
-  They have the form of a fraction because reserve.lua, in every release, reads the whole value as a number.
+  This has the form of a fraction because reserve.lua, in every release, reads the whole value as a number.
 ]]
 include('queueKeys')
 include('token')
 include('waitTime')
 
-local function keepaliveWithAge(queueTtlMs, startedMicros, localWaitMs)
-  local joinedMicros = startedMicros + localWaitMs * 1000
-  return queueTtlMs .. '.' .. string.format('%.0f', startedMicros) .. string.format('%.0f', joinedMicros)
+-- When the caller first joined a wait queue, in microseconds on this master's clock. Nil if TIME is denied.
+local function joinTimeMicros(waitTime, localWaitMs)
+  local startedMicros = waitStartMicros(waitTime)
+  return startedMicros and startedMicros + localWaitMs * 1000
+end
+
+local function keepaliveWithAge(queueTtlMs, waitTime, localWaitMs)
+  return queueTtlMs .. '.' .. string.format('%.0f', joinTimeMicros(waitTime, localWaitMs))
 end
 
 -- Whether a key's value is a reservation for a list that is younger than the caller. Application data may begin like a
 -- reservation, but it names no waiter with such a keepalive.
-local function isReservedForYoungerList(key, value, waiterId, waitTime, localWaitMs)
+local function isReservedForYoungerList(key, value, waitTime, localWaitMs)
   if not isReservation(value) then return false end
   local rivalId = string.sub(value, #RESERVED_PREFIX + 1)
   local keepalive = redis.pcall('get', keepaliveKey(key, rivalId))
   local pointAt = type(keepalive) == 'string' and string.find(keepalive, '.', 1, true)
-  local hasAge = pointAt and #keepalive == pointAt + 2 * MICROS_LENGTH
+  local hasAge = pointAt and #keepalive == pointAt + MICROS_LENGTH
   if not hasAge then return false end
-  local startedMicros = waitStartMicros(waitTime)
-  if not startedMicros then return false end
-
-  if string.sub(rivalId, 1, INSTANCE_ID_LENGTH) == string.sub(waiterId, 1, INSTANCE_ID_LENGTH) then
-    return tonumber(string.sub(keepalive, pointAt + 1, pointAt + MICROS_LENGTH)) > startedMicros
-  end
-  return tonumber(string.sub(keepalive, pointAt + MICROS_LENGTH + 1)) > startedMicros + localWaitMs * 1000
+  local joinedMicros = joinTimeMicros(waitTime, localWaitMs)
+  if not joinedMicros then return false end
+  return tonumber(string.sub(keepalive, pointAt + 1)) > joinedMicros
 end

@@ -1,6 +1,6 @@
 import { holderIdOf } from '../../../../lib/protocol/token';
 import type { QueueEntry } from '../../../../lib/protocol/waitQueue';
-import { QUEUE_PREFIX, RESERVATION_MS, RESERVED_PREFIX } from '../../../../lib/protocol/constants';
+import { MAX_EARLIER_WAITERS, QUEUE_PREFIX, RESERVATION_MS, RESERVED_PREFIX } from '../../../../lib/protocol/constants';
 import type { ScriptCall } from '../calls';
 import {
   DATA,
@@ -20,6 +20,8 @@ import {
 } from '../fixtures/locks';
 import { acquire, by } from '../fixtures/requests';
 import {
+  aheadOf,
+  DEPARTED,
   FIRST,
   LATER,
   listKeepalive,
@@ -60,7 +62,7 @@ const reservedForList = (waiter: Waiter, key: string, localWaitMs = 0): Keys => 
 });
 const RESERVING_A: Keys = { a: OUR_RESERVATION, ...listKeepalive(US, 'a') };
 const OUR_TURN = reservedForList(US, 'a');
-const ofOurInstance = ({ waitedMs }: Waiter): Waiter => ({ id: `${US.id}2`, waitedMs });
+const OUR_LATER_CALL: Waiter = { ...LATER, id: `${US.id}2` };
 const SAME_AGE: Waiter = { ...LATER, waitedMs: US.waitedMs };
 
 /** The caller's turn has come on `a`, but it has to leave `b` as it is. */
@@ -115,24 +117,26 @@ const TAKING_ROWS: readonly Row[] = [
     after: { ...RESERVING_A, ...reservedForList(LATER, 'b') },
   },
   {
-    rule: 'takes a key from a list of another instance that began earlier, but joined the wait queues later',
+    rule: 'takes a key from a list that began earlier, but joined the wait queues later',
     before: reservedForList(FIRST, 'b', 2_500),
     call: wait(),
     reply: 3,
     after: { ...GRANTED, ...listKeepalive(FIRST, 'b', 2_500) },
   },
   {
-    rule: 'takes a key from a list of its own instance that began later, but joined the wait queues earlier',
-    before: reservedForList(ofOurInstance(LATER), 'b'),
-    call: wait({ localWaitMs: 600 }),
+    rule: 'takes a key from a younger list of its own instance if their reservations have crossed',
+    before: { ...OUR_TURN, ...reservedForList(OUR_LATER_CALL, 'b') },
+    call: wait(),
     reply: 3,
-    after: { ...GRANTED, ...listKeepalive(ofOurInstance(LATER), 'b') },
+    after: { ...GRANTED, ...listKeepalive(OUR_LATER_CALL, 'b') },
   },
-  neverTakes(
-    'the reservation of a list of its own instance that began no later',
-    reservedForList(ofOurInstance(US), 'b', 600),
-    B_IS_RESERVED,
-  ),
+  {
+    rule: 'takes no key from a list of its own instance without a reservation of its own',
+    before: reservedForList(OUR_LATER_CALL, 'b'),
+    call: wait(),
+    reply: B_IS_RESERVED,
+    after: { ...reservedForList(OUR_LATER_CALL, 'b'), ...queuedFor('b') },
+  },
   neverTakes(
     'a reservation whose age it cannot read',
     { ...reservedFor(LATER, 'b'), [`${QUEUE_PREFIX}b ${LATER.id}`]: text('6000.5') },
@@ -178,6 +182,20 @@ function reserving(rule: string, ahead: readonly Waiter[], c: Keys, a: Keys): Ro
 const RESERVING_ROWS: readonly Row[] = [
   reserving('reserves behind one older waiter for each key', [FIRST], waiting([SECOND, SAME_AGE], 'c'), RESERVING_A),
   reserving('reserves nothing behind two older waiters', [FIRST, SECOND], {}, {}),
+  reserving('does not count older waiters that get no notification', [DEPARTED, POLLING, FIRST], {}, RESERVING_A),
+  reserving('counts the older waiters behind one that gets no notification', [POLLING, FIRST, SECOND], {}, {}),
+  reserving(
+    'counts the last waiter that it examines',
+    [...aheadOf(DEPARTED, MAX_EARLIER_WAITERS - 2), FIRST, SECOND],
+    {},
+    {},
+  ),
+  reserving(
+    'examines only the front of a long queue',
+    [...aheadOf(DEPARTED, MAX_EARLIER_WAITERS - 1), FIRST, SECOND],
+    {},
+    RESERVING_A,
+  ),
   reserving('reserves nothing if two older waiters want another of its keys', [], waiting([FIRST, SECOND], 'c'), {}),
   reserving(
     'does not count its own earlier entry as an older waiter',
@@ -190,6 +208,19 @@ const RESERVING_ROWS: readonly Row[] = [
     before: { ...reservedFor(FIRST, 'b'), ...queuedFor('b', SECOND) },
     call: wait({ reserveMs: RESERVE_MS }),
     reply: ['taken', RESERVATION_MS, 1, '', '', `,${RESERVED_PREFIX},`],
+  },
+  {
+    rule: 'counts the waiter for which the awaited key is reserved only for that key',
+    before: { ...reservedFor(FIRST, 'b'), ...queuedFor('b'), c: text(THEIRS), ...waiting([SECOND], 'c') },
+    call: wait({ reserveMs: RESERVE_MS }),
+    reply: ['taken', RESERVATION_MS, 0, '', '', `,${RESERVED_PREFIX},${THEIR_ID}`],
+    after: {
+      ...RESERVING_A,
+      ...reservedFor(FIRST, 'b'),
+      ...queuedFor('b'),
+      c: text(THEIRS),
+      ...waiting([SECOND], 'c'),
+    },
   },
   {
     rule: 'reserves behind other waiters if it cannot tell its own age',

@@ -193,6 +193,36 @@ describe('Calls for overlapping lists of keys', () => {
       const orderSteadily = (count: number, product: string, holdMs: number): Promise<Ending>[] =>
         times(count, (index) => sleep(80 * index).then(() => order(product, holdMs)));
 
+      for (const [index, name] of ['first', 'second', 'third'].entries()) {
+        it(`are served if only the ${name} of three masters has a leftover of their product`, async () => {
+          const product = 'wares/tea';
+          [lock, other] = [await masters.open(), await masters.open()];
+          await masters.run(other.acquireLock(null, product, GUARD_MS, 0));
+          await masters.advance(50);
+          for (const offset of [1, 2]) masters.at((index + offset) % 3).keyspace.delete(product);
+          keepBusy(60, () => order(`products/${customerCount}`, 40));
+          const orders = times(30, (count) => sleep(700 * count).then(() => order(product, 40)));
+
+          await expectAll(orders, 'served', 5_000);
+        });
+      }
+
+      it('do not keep their product from other hosts while they wait for the shop', async () => {
+        const editors = [other, await masters.open({}, 1)];
+        async function keepEditing(host: RedisLock): Promise<Ending> {
+          for (let count = 1; ; count += 1) {
+            const ending = await call(['products/tea'], 50, { timeout: 1_000 }, host);
+            if (ending.result !== 'served' || count === 60) return ending;
+            await sleep(200 * Math.random());
+          }
+        }
+        keepBusy(60, () => order(`products/${customerCount}`, 20 + 40 * Math.random()));
+        const lastEdits = editors.map(keepEditing);
+        void times(20, (count) => sleep(700 * (count + 1)).then(() => order('products/tea', 40)));
+
+        await expectAll(lastEdits, 'served', 1_100);
+      });
+
       for (const product of ['products/tea', 'wares/tea']) {
         it(`are served again once "${product}" has been released`, async () => {
           void call([product], 4_000, PATIENT, other);

@@ -1,0 +1,26 @@
+-- Tells whether a list is near enough to the front of the wait queues to reserve keys.
+include('queueKeys')
+include('channel')
+include('waitTime')
+
+-- Whether two waiters would get one of the keys before the caller. One is not enough, because a process with a backlog
+-- always has an older call waiting, and the caller would starve.
+--
+-- reservedKey is the awaited key if that is reserved, because its waiter is ahead too, but has left the queue.
+local function isBehindTwoWaiters(keys, reservedKey, waiterId, waitTime)
+  local startedMicros = waitStartMicros(waitTime)
+  if not startedMicros then return false end
+
+  for _, key in ipairs(keys) do
+    local aheadCount = key == reservedKey and 1 or 0
+    local head = redis.pcall('zrange', queueKey(key), 0, MAX_EARLIER_WAITERS - 1, 'WITHSCORES')
+    for i = 1, #head, 2 do
+      local otherId, otherStartedMicros = head[i], tonumber(head[i + 1])
+      if otherId == waiterId or otherStartedMicros >= startedMicros then break end
+      -- A release never reserves the key for a waiter that polls, so such a waiter can stay at the front indefinitely.
+      if isSubscribed(otherId) then aheadCount = aheadCount + 1 end
+      if aheadCount == 2 then return true end
+    end
+  end
+  return false
+end
