@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
+import { MAX_RESERVATION_MS } from '../../../lib/acquire/attempts/KeyReservations';
 import { takeFromYoungerList } from '../../support/crossedReservations';
 import { existsOnAll, LONG, useLocks, useMasters } from '../../support/locks';
 import { until } from '../../support/until';
@@ -25,8 +26,8 @@ for (const size of [1, 3]) {
       const lock = await open({ key_prefix: 'app:', owner: 'billing' });
       const messageFor = async (...keys: string[]): Promise<string> =>
         String(await rejectionOf(lock.mutex(keys).acquire({ timeout: 0 })));
-      await setEverywhere('app:b', 'next:+subscribed0 waiter', 'PX', LONG);
       await lock.mutex('c').acquire();
+      await setEverywhere('app:b', 'next:+subscribed0 waiter', 'PX', MAX_RESERVATION_MS);
 
       expect(await messageFor('b', 'a')).to.contain('key "b" is reserved for a waiter');
       expect(await messageFor('d', 'c')).to.contain('key "c" is held by billing');

@@ -32,6 +32,20 @@ describe('The cause that LOCK_TIMEOUT names', () => {
     ['a holder, if only some masters have a reservation', ONE, [{ fingerprint: 'next:' }, HELD], 'held by billing for'],
     ['a holder, if there are readers', ONE, [{ fingerprint: '2 1234' }], 'which is held by'],
     ['data that looks like a reservation', ONE, [{ fingerprint: 'next:', remainingMs: null }], 'which is held by'],
+    ['such data with a long TTL', ONE, [{ fingerprint: 'next:', remainingMs: 60_000 }], 'which is held by'],
+    ['an empty string with a long TTL', LIST, [{ fingerprint: ',', remainingMs: 60_000 }], 'which is held by'],
+    [
+      'the longest reservation',
+      ONE,
+      [{ fingerprint: 'next:', remainingMs: 10_000 }],
+      'which is reserved for a waiter:',
+    ],
+    [
+      'a reserved key beside a lock with a long TTL',
+      LIST,
+      [{ fingerprint: 'next:,h1', remainingMs: 60_000, position: null }],
+      'whose key "a" is reserved for a waiter:',
+    ],
     ['the reserved key of a list', LIST, [{ fingerprint: 'next:,h1' }], 'whose key "a" is reserved for a waiter:'],
     [
       'the held key of a list',
@@ -40,14 +54,10 @@ describe('The cause that LOCK_TIMEOUT names', () => {
       'whose key "b" is held by billing for another 90 ms',
     ],
     [
-      'the key that most masters have refused',
+      'each key that a master has refused',
       LIST,
-      [
-        { holderId: 'h2', fingerprint: 'h2,' },
-        { ...HELD, fingerprint: ',h1' },
-        { ...HELD, fingerprint: ',h1' },
-      ],
-      'whose key "b" is held by billing for',
+      [{ fingerprint: 'next:,' }, { ...HELD, fingerprint: ',h1' }, { ...HELD, fingerprint: ',h1' }],
+      'whose key "a" is reserved for a waiter, and whose key "b" is held by billing for another 90 ms:',
     ],
     [
       "a key without a TTL that may be another key's",
