@@ -103,7 +103,7 @@ export class MemoryQueues {
     let aheadCount = 0;
     for (const { waiterId, startedMs } of this.waitersOf(key).slice(0, MAX_EARLIER_WAITERS)) {
       if (waiterId === caller.waiterId || startedMs >= caller.startedMs) break;
-      if (this.#isSubscribed(waiterId)) aheadCount += 1;
+      if (!isPermitWaiter(waiterId) && this.#isSubscribed(waiterId)) aheadCount += 1;
     }
     return aheadCount;
   }

@@ -2,6 +2,7 @@
 include('queueKeys')
 include('channel')
 include('waitTime')
+include('waiters')
 
 -- Whether two waiters would get one of the keys before the caller. One is not enough, because a process with a backlog
 -- always has an older call waiting, and the caller would starve.
@@ -17,8 +18,9 @@ local function isBehindTwoWaiters(keys, reservedKey, waiterId, waitTime)
     for i = 1, #head, 2 do
       local otherId, otherStartedMicros = head[i], tonumber(head[i + 1])
       if otherId == waiterId or otherStartedMicros >= startedMicros then break end
-      -- A release never reserves the key for a waiter that polls, so such a waiter can stay at the front indefinitely.
-      if isSubscribed(otherId) then aheadCount = aheadCount + 1 end
+      -- A waiter that polls gets no reservation from a release, and one for a semaphore of the same name does not want
+      -- this key. Either can stay at the front indefinitely.
+      if not isPermitWaiter(otherId) and isSubscribed(otherId) then aheadCount = aheadCount + 1 end
       if aheadCount == 2 then return true end
     end
   end

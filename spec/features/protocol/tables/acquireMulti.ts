@@ -23,6 +23,7 @@ import {
   aheadOf,
   DEPARTED,
   FIRST,
+  forPermit,
   LATER,
   listKeepalive,
   notice,
@@ -183,6 +184,12 @@ const RESERVING_ROWS: readonly Row[] = [
   reserving('reserves behind one older waiter for each key', [FIRST], waiting([SECOND, SAME_AGE], 'c'), RESERVING_A),
   reserving('reserves nothing behind two older waiters', [FIRST, SECOND], {}, {}),
   reserving('does not count older waiters that get no notification', [DEPARTED, POLLING, FIRST], {}, RESERVING_A),
+  reserving(
+    'does not count the waiters for a semaphore with the name of one of its keys',
+    [],
+    waiting([FIRST, SECOND].map(forPermit), 'c'),
+    RESERVING_A,
+  ),
   reserving('counts the older waiters behind one that gets no notification', [POLLING, FIRST, SECOND], {}, {}),
   reserving(
     'counts the last waiter that it examines',
