@@ -91,6 +91,7 @@ export class MemoryQueues {
     const reservation = this.keys.holdersOf(key).find(isReservation);
     const rival = reservation && this.#lists.get(keepaliveName(key, reservation.token.slice(RESERVED_PREFIX.length)));
     if (rival === undefined || rival.joinedMs <= caller.joinedMs) return false;
+    if (!this.#isSubscribed(caller.waiterId)) return false;
     return hasReservation || channelOf(rival.waiterId) !== channelOf(caller.waiterId);
   }
 

@@ -80,7 +80,7 @@ if heldCount > 0 and waiterId then
   local ourInstance = RESERVED_PREFIX .. string.sub(waiterId, 1, INSTANCE_ID_LENGTH)
   for i, key in ipairs(KEYS) do
     local isRival = holders[i] and (hasReservation or string.sub(holders[i], 1, #ourInstance) ~= ourInstance)
-    isTakeable[i] = isRival and isReservedForYoungerList(key, holders[i], waitTime, localWaitMs)
+    isTakeable[i] = isRival and isReservedForYoungerList(key, holders[i], waiterId, waitTime, localWaitMs)
     if isTakeable[i] then heldCount = heldCount - 1 end
   end
 end

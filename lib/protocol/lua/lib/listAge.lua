@@ -12,6 +12,7 @@
 
   This has the form of a fraction because reserve.lua, in every release, reads the whole value as a number.
 ]]
+include('channel')
 include('queueKeys')
 include('token')
 include('waitTime')
@@ -28,13 +29,15 @@ end
 
 -- Whether a key's value is a reservation for a list that is younger than the caller. Application data may begin like a
 -- reservation, but it names no waiter with such a keepalive.
-local function isReservedForYoungerList(key, value, waitTime, localWaitMs)
+local function isReservedForYoungerList(key, value, waiterId, waitTime, localWaitMs)
   if not isReservation(value) then return false end
   local rivalId = string.sub(value, #RESERVED_PREFIX + 1)
   local keepalive = redis.pcall('get', keepaliveKey(key, rivalId))
   local pointAt = type(keepalive) == 'string' and string.find(keepalive, '.', 1, true)
   local hasAge = pointAt and #keepalive == pointAt + MICROS_LENGTH
   if not hasAge then return false end
+  -- A list that polls stores no age, so it never loses a reservation. If it could take one, it would be favoured.
+  if not isSubscribed(waiterId) then return false end
   local joinedMicros = joinTimeMicros(waitTime, localWaitMs)
   if not joinedMicros then return false end
   return tonumber(string.sub(keepalive, pointAt + 1)) > joinedMicros

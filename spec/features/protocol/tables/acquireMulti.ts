@@ -118,6 +118,13 @@ const TAKING_ROWS: readonly Row[] = [
     after: { ...RESERVING_A, ...reservedForList(LATER, 'b') },
   },
   {
+    rule: 'takes no reservation if it polls',
+    before: reservedForList(LATER, 'b'),
+    call: wait({}, POLLING),
+    reply: ['taken', RESERVATION_MS, -1, '', '', `,${RESERVED_PREFIX},`],
+    after: { ...reservedForList(LATER, 'b'), ...waiting([POLLING], 'b') },
+  },
+  {
     rule: 'takes a key from a list that began earlier, but joined the wait queues later',
     before: reservedForList(FIRST, 'b', 2_500),
     call: wait(),
