@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { type SinonFakeTimers, useFakeTimers } from 'sinon';
 import { MemoryServer } from '../../../lib/memory/MemoryServer';
 import { encodeAcquire } from '../../../lib/protocol/acquire';
+import { INSTANCE_ID_LENGTH, PERMIT_WAITER } from '../../../lib/protocol/constants';
 import { ACQUIRE_MUTEX } from '../../../lib/protocol/lockKinds';
 import { tokenFactory } from '../../../lib/protocol/token';
 import { channelName } from '../../../lib/protocol/waitQueue';
@@ -47,6 +48,25 @@ describe('A wait queue on memory://', () => {
       clock.tick(laterMs);
       attempt('first', performance.now() - waitedMs);
       expect(order()).to.deep.equal(['second', 'first']);
+    });
+  }
+
+  for (const [who, kind, isSubscribed, isBehind] of [
+    ['two waiters for its key', '', true, true],
+    ['two waiters that poll', '', false, false],
+    ['two waiters for a semaphore of the same name', PERMIT_WAITER, true, false],
+  ] as const) {
+    it(`${isBehind ? 'counts' : 'does not count'} ${who} as being ahead of a list`, () => {
+      const instanceId = '+'.padEnd(INSTANCE_ID_LENGTH, '1');
+      if (isSubscribed) server.queues.subscribers.set(channelName(instanceId), () => {});
+      const waiter = (name: string, startedMs: number) => ({
+        waiterId: instanceId + name,
+        startedMs,
+        queueTtlMs: 5000,
+      });
+      for (const name of ['a', 'b']) server.queues.enqueue('busy', waiter(kind + name, 0));
+
+      expect(server.queues.isBehindTwoWaiters(['busy'], null, waiter('list', 1))).to.equal(isBehind);
     });
   }
 
