@@ -52,6 +52,7 @@ export class VoteCaster {
 
   acquire({ votes, quorumLock, request, args, script, proposal }: AcquireRound): VoteRequest {
     const { address } = this.master;
+    const { round } = quorumLock;
     // An acquire that was resent after the release would run after it, and leave a lock that nobody owns.
     const shouldResend = (): boolean => !quorumLock.isReleased;
     return {
@@ -61,18 +62,18 @@ export class VoteCaster {
         // A master that rejects all writes still refuses a held lock, so only a grant shows that it accepts them.
         if (reply.kind === 'granted') this.master.recordWrite(null);
         if (reply.kind === 'none') {
-          quorumLock.setState(this.index, 'unknown');
+          quorumLock.onReply(round, this.index, 'unknown');
           return this.#abstain(votes, reply.error);
         }
         const isGranted = reply.kind === 'granted';
         if (isGranted && reply.fencingVerdict !== null) proposal?.record(this.index, reply.fencingVerdict);
-        quorumLock.setState(this.index, isGranted ? 'held' : 'absent');
+        quorumLock.onReply(round, this.index, isGranted ? 'held' : 'absent');
         votes.cast(this.index, isGranted ? GRANTED : reply);
         return isGranted;
       },
       onFailure: (error) => {
         if (error.mayHaveRun) this.master.orphans.onUnconfirmedAcquire(quorumLock, request.ttlMs);
-        quorumLock.setState(this.index, 'unknown');
+        quorumLock.onReply(round, this.index, 'unknown');
         // 'given-back' means that we chose not to resend, which says nothing about the master's health.
         if (error.kind !== 'given-back') this.master.recordWrite(error);
         return this.#abstain(votes, error);

@@ -1,13 +1,16 @@
-/** When a round is abandoned instead of waiting for a distant master. `Stragglers.ts` gives the reasons. */
+/** When a round is decided without a distant master. `Stragglers.ts` gives the reasons. */
 import { expect } from 'chai';
 import { createSandbox } from 'sinon';
 import type { Locker, RedisLock } from '../../../lib';
-import { Stragglers } from '../../../lib/acquire/attempts/Stragglers';
+import { RoundTrips } from '../../../lib/master/connection/RoundTrips';
+import { EXCLUSIVE } from '../../../lib/protocol/lockKinds';
 import { decodeRefusal } from '../../../lib/protocol/refusal';
+import { QuorumLock } from '../../../lib/quorum/QuorumLock';
 import { Rounds } from '../../../lib/quorum/Rounds';
+import { MAX_SPLIT_VOTE_ROUNDS } from '../../../lib/quorum/splitVotes';
+import { Stragglers } from '../../../lib/quorum/Stragglers';
 import { GRANTED, grantVerdict, Votes } from '../../../lib/quorum/Votes';
 import { sleep } from '../../../lib/runtime/sleep';
-import { Stopwatch, systemClock } from '../../../lib/runtime/Stopwatch';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import { codeOf } from '../../support/codeOf';
 import { GUARD_MS, hasKey, useVirtualMasters } from '../../support/virtualMasters';
@@ -20,7 +23,7 @@ const SHORTEST_FAR_MS = FAR_MS / 2;
 const LONGEST_FAR_MS = 1.5 * FAR_MS;
 const OPTIONS = { ttl: GUARD_MS, timeout: GUARD_MS / 5, autoRenew: false } as const;
 
-describe('A waiting call beside a distant master', () => {
+describe('A call beside a distant master', () => {
   const masters = useVirtualMasters();
   const sandbox = createSandbox();
   afterEach(() => sandbox.restore());
@@ -65,14 +68,11 @@ describe('A waiting call beside a distant master', () => {
   }
 
   it('does the same beside a master that has just begun to hang, once it has found the lock busy', async () => {
-    const host = await openHost([NEAR_MS, NEAR_MS, NEAR_MS], { retry_timeout: NEAR_MS, retry_jitter: 0 });
+    const host = await openHost([NEAR_MS, NEAR_MS, NEAR_MS]);
     masters.at(2).hang(GUARD_MS / 5);
-    for (const index of [0, 1]) occupy(masters.at(index), GUARD_MS);
-    const rounds = sandbox.stub(Rounds.prototype, 'acquire').callsFake(function (this: Rounds, ...args) {
-      // The release reaches one master before the second round, and the other before the third.
-      if (rounds.callCount > 1) masters.at(rounds.callCount % 2).keyspace.delete('key');
-      return rounds.wrappedMethod.apply(this, args);
-    });
+    occupy(masters.at(0), 5 * NEAR_MS);
+    occupy(masters.at(1), 5 * NEAR_MS);
+    setTimeout(() => occupy(masters.at(1), 6 * NEAR_MS, 'key', 'another'), 4 * NEAR_MS);
 
     expect(await msToGet(host.mutex('key', OPTIONS))).to.be.below(SHORTEST_FAR_MS);
   });
@@ -86,6 +86,19 @@ describe('A waiting call beside a distant master', () => {
     expect(waitUntil.callCount).to.equal(0);
   });
 
+  for (const [wait, timeout] of [
+    ['a single attempt', 0],
+    ['few retries', OPTIONS.timeout],
+    ['the default wait', undefined],
+  ] as const) {
+    it(`asks the near masters again with ${wait}`, async () => {
+      const host = await openHost(undefined, { retries: 1, retry_timeout: 5 * FAR_MS });
+      crossRelease();
+
+      expect(await msToGet(host.mutex('key', { ...OPTIONS, timeout }))).to.be.below(SHORTEST_FAR_MS / 2);
+    });
+  }
+
   it('does the same for every release that it crosses', async () => {
     const host = await openHost();
 
@@ -94,17 +107,6 @@ describe('A waiting call beside a distant master', () => {
       expect(await msToGet(host.mutex('key', OPTIONS))).to.be.below(SHORTEST_FAR_MS / 2);
       await masters.advance(LONGEST_FAR_MS);
     }
-  });
-
-  it('does the same if a rival takes longer to roll its attempt back', async () => {
-    const host = await openHost();
-    occupy(masters.at(1), GUARD_MS);
-    const rounds = sandbox.stub(Rounds.prototype, 'acquire').callsFake(function (this: Rounds, ...args) {
-      if (rounds.callCount === 3) masters.at(1).keyspace.delete('key');
-      return rounds.wrappedMethod.apply(this, args);
-    });
-
-    expect(await msToGet(host.mutex('key', OPTIONS))).to.be.below(SHORTEST_FAR_MS);
   });
 
   it('does not wait for it either if the near masters name different holders', async () => {
@@ -124,41 +126,52 @@ describe('A waiting call beside a distant master', () => {
     expect(rounds.callCount).to.equal(1);
   });
 
-  it('waits for it if a near master keeps a leftover, and remembers that for later calls', async () => {
-    const host = await openHost();
-    occupy(masters.at(1), GUARD_MS);
-    const rounds = sandbox.spy(Rounds.prototype, 'acquire');
+  /** Gets each lock in turn, and returns the number of acquire rounds that each call has sent. */
+  async function roundsToGet(...lockers: readonly Locker[]): Promise<readonly number[]> {
+    const attempts = sandbox.spy(Rounds.prototype, 'acquire');
+    const repeats = sandbox.spy(QuorumLock.prototype, 'markRetried');
+    const counts: number[] = [];
+    for (const locker of lockers) {
+      sandbox.resetHistory();
+      await msToGet(locker);
+      counts.push(attempts.callCount + repeats.callCount);
+    }
+    return counts;
+  }
 
-    for (let turn = 0; turn < 3; turn += 1) await msToGet(host.mutex('key', OPTIONS));
+  for (const holder of ['00000000', 'left-over']) {
+    it(`waits for it if a near master keeps the leftover ${holder}, and remembers that for later calls`, async () => {
+      const host = await openHost();
+      occupy(masters.at(1), GUARD_MS, 'key', holder);
+      const mutex = host.mutex('key', { ...OPTIONS, timeout: 0 });
 
-    expect(rounds.callCount, 'two abandoned rounds, and one for each call').to.equal(5);
-  });
+      const [first, ...later] = await roundsToGet(mutex, mutex, mutex);
+
+      expect(first).to.be.within(2, 7);
+      expect(later).to.deep.equal([1, 1]);
+    });
+  }
 
   it('remembers the leftover of each list that shares a key with others', async () => {
     const host = await openHost();
     const items = ['item 1', 'item 2'];
     for (const item of items) occupy(masters.at(1), GUARD_MS, item, item);
-    const rounds = sandbox.spy(Rounds.prototype, 'acquire');
+    const lists = items.map((item) => host.mutex(['account', item], OPTIONS));
 
-    for (const item of [...items, ...items]) await msToGet(host.mutex(['account', item], OPTIONS));
-
-    expect(rounds.callCount, 'two abandoned rounds for each leftover, and one for each call').to.equal(8);
+    expect((await roundsToGet(...lists, ...lists)).slice(items.length)).to.deep.equal([1, 1]);
   });
 
   it('remembers readers that are left on a near master', async () => {
     const host = await openHost();
-    const { read, write } = host.readWriteLock('key', OPTIONS);
+    const { read, write } = host.readWriteLock('key', { ...OPTIONS, timeout: 0 });
     await masters.run(Promise.all([read.acquire(), read.acquire()]));
     await masters.advance(LONGEST_FAR_MS);
     for (const index of [0, 2]) masters.at(index).keyspace.delete('key');
-    const rounds = sandbox.spy(Rounds.prototype, 'acquire');
 
-    for (let turn = 0; turn < 2; turn += 1) await msToGet(write);
-
-    expect(rounds.callCount, 'two abandoned rounds, and one for each call').to.equal(4);
+    expect((await roundsToGet(write, write))[1]).to.equal(1);
   });
 
-  it('lets a burst of readers in together, although their first rounds are abandoned', async () => {
+  it('lets a burst of readers in together beside a leftover', async () => {
     const host = await openHost();
     occupy(masters.at(1), GUARD_MS);
     const { read } = host.readWriteLock('key', OPTIONS);
@@ -168,50 +181,39 @@ describe('A waiting call beside a distant master', () => {
     expect(Math.max(...waitsMs)).to.be.below(2 * LONGEST_FAR_MS);
   });
 
-  it('waits for it after three abandoned rounds, if the refusal keeps changing', async () => {
-    const host = await openHost();
-    const rounds = sandbox.stub(Rounds.prototype, 'acquire').callsFake(function (this: Rounds, ...args) {
-      occupy(masters.at(1), GUARD_MS, 'key', `${rounds.callCount} left over`);
-      return rounds.wrappedMethod.apply(this, args);
+  for (const [limit, roundTripsMs, ttl] of [
+    ['rounds', [0.2, 0.2, FAR_MS], GUARD_MS],
+    ['time', [20, 20, FAR_MS], GUARD_MS],
+    ['validity', [20, 20, 120], 520],
+  ] as const) {
+    it(`waits for it before a split vote runs out of ${limit}, and so gets the free lock`, async () => {
+      const host = await openHost([...roundTripsMs], { node_timeout: 400 });
+      // Each round meets another holder, and has the lowest id.
+      const changeHolder = (round: number): void => occupy(masters.at(1), GUARD_MS, 'key', `z${round} left over`);
+      changeHolder(0);
+      const repeats = sandbox.stub(QuorumLock.prototype, 'markRetried').callsFake(function (this: QuorumLock) {
+        changeHolder(this.round);
+        repeats.wrappedMethod.call(this);
+      });
+
+      expect(await masters.run(host.mutex('key', { ttl }).tryAcquire())).to.not.equal(null);
+      expect(repeats.callCount).to.be.within(1, MAX_SPLIT_VOTE_ROUNDS - 1);
     });
+  }
 
-    await msToGet(host.mutex('key', OPTIONS));
-
-    expect(rounds.callCount).to.equal(4);
-  });
-
-  it('abandons rounds again after one that was not', async () => {
-    const host = await openHost(undefined, { retry_timeout: NEAR_MS, retry_jitter: 0 });
-    const rounds = sandbox.stub(Rounds.prototype, 'acquire').callsFake(function (this: Rounds, ...args) {
-      // The near masters agree on a holder in every second round, and the key is free in the tenth.
-      const { callCount } = rounds;
-      for (const index of [0, 1]) {
-        occupy(masters.at(index), GUARD_MS, 'key', `${callCount} ${callCount % 2 === 0 ? 'both' : index}`);
-        if (callCount === 10) masters.at(index).keyspace.delete('key');
-      }
-      return rounds.wrappedMethod.apply(this, args);
-    });
-    const waitForAll = sandbox.spy(Votes.prototype, 'waitForAll');
-
-    await msToGet(host.mutex('key', OPTIONS));
-
-    expect([rounds.callCount, waitForAll.callCount]).to.deep.equal([10, 0]);
-  });
-
-  it('remembers a bounded number of refusals', async () => {
-    const stragglers = new Stragglers();
-    const voters = ['a', 'b', 'c'].map((address) => ({ address }));
-    const isAbandoned = (index: number): Promise<boolean> => {
+  it('remembers a bounded number of holders', async () => {
+    const voters = ['a', 'b', 'c'].map((address) => ({ address, roundTrips: new RoundTrips() }));
+    const stragglers = new Stragglers(voters, 2);
+    const isNewHolder = async (index: number): Promise<boolean> => {
       const votes = new Votes(voters, 2, grantVerdict);
       votes.cast(0, GRANTED);
       votes.cast(1, decodeRefusal(1, 'token', [GUARD_MS, 0, `${index} holder`]));
-      return stragglers.ruleFor(2, { canRetry: true })(votes, new Stopwatch(systemClock));
+      return (await stragglers.leaveOut(votes, EXCLUSIVE, () => Infinity)) !== null;
     };
-    const abandonTwice = (index: number): Promise<unknown> => isAbandoned(index).then(() => isAbandoned(index));
-    await masters.run(abandonTwice(0));
-    await masters.run(Promise.all(Array.from({ length: 1000 }, (_, index) => abandonTwice(index + 1))));
+    await masters.run(Promise.all(Array.from({ length: 1001 }, (_, index) => isNewHolder(index))));
+    await masters.advance(FAR_MS);
 
-    expect(await masters.run(Promise.all([isAbandoned(0), isAbandoned(1)]))).to.deep.equal([true, false]);
+    expect(await masters.run(Promise.all([isNewHolder(1), isNewHolder(0)]))).to.deep.equal([false, true]);
   });
 
   it('waits for it if a near master is down', async () => {
@@ -230,35 +232,6 @@ describe('A waiting call beside a distant master', () => {
     expect(await msToGet(host.mutex('key', { ...OPTIONS, timeout: 2 * NEAR_MS }))).to.be.at.least(SHORTEST_FAR_MS);
   });
 
-  for (const [retries, delayMs, timeout, expectedRounds] of [
-    [3, 100, OPTIONS.timeout, 1],
-    [19, 100, OPTIONS.timeout, 1],
-    [10, 200, OPTIONS.timeout, 3],
-    [-1, 100, OPTIONS.timeout, 3],
-    [3, 100, undefined, 3],
-  ] as const) {
-    const wait = `${retries} retries of ${delayMs} ms and ${timeout === undefined ? 'no' : 'a'} timeout`;
-    it(`abandons ${expectedRounds - 1} rounds beside a leftover if it has ${wait}`, async () => {
-      const host = await openHost(undefined, { retries, retry_timeout: delayMs });
-      occupy(masters.at(1), GUARD_MS);
-      const rounds = sandbox.spy(Rounds.prototype, 'acquire');
-
-      await msToGet(host.mutex('key', { ...OPTIONS, timeout }));
-
-      expect(rounds.callCount).to.equal(expectedRounds);
-    });
-  }
-
-  it('abandons no round for a list with the default wait, which would lose its turn', async () => {
-    const host = await openHost();
-    occupy(masters.at(1), GUARD_MS);
-    const rounds = sandbox.spy(Rounds.prototype, 'acquire');
-
-    await msToGet(host.mutex(['key', 'other'], { ttl: GUARD_MS }));
-
-    expect(rounds.callCount).to.equal(1);
-  });
-
   it('reports an outage if too few masters can vote, although two of them disagree', async () => {
     const host = await openHost([NEAR_MS, NEAR_MS, NEAR_MS, NEAR_MS, NEAR_MS, NEAR_MS, FAR_MS]);
     for (const index of [2, 3, 4, 5]) masters.at(index).crash();
@@ -271,14 +244,48 @@ describe('A waiting call beside a distant master', () => {
     expect((await rounds.firstCall.returnValue).kind).to.equal('no-quorum');
   });
 
-  it('leaves nothing of an abandoned round on the distant master', async () => {
+  for (const [role, holder] of [
+    ['won', 'zzzzzzzz'],
+    ['lost', '00000000'],
+  ]) {
+    for (const hangMs of [0, 1000]) {
+      it(`leaves nothing there after it has ${role} a split vote, if that master hangs for ${hangMs} ms`, async () => {
+        const host = await openHost();
+        crossRelease(holder);
+        masters.at(2).hang(hangMs);
+
+        await msToGet(host.mutex('key', OPTIONS));
+        await masters.advance(GUARD_MS / 2);
+
+        expect(masters.all.filter((server) => hasKey(server, 'key'))).to.have.length(0);
+      });
+    }
+  }
+
+  it('leaves nothing there after a hand-over, if that master refuses the first round and grants the second', async () => {
     const host = await openHost();
-    crossRelease();
+    const far = masters.at(2);
+    occupy(far, GUARD_MS);
+    crossRelease('zzzzzzzz');
+    // The second round is held up, as by a lost packet, until the first one's refusal has arrived.
+    const receive = far.receive.bind(far);
+    let acquireCount = 0;
+    sandbox.stub(far, 'receive').callsFake((connection, text) => {
+      if (text.includes('\r\nkey\r\n')) acquireCount += 1;
+      if (acquireCount === 2 && text.includes('\r\nkey\r\n')) {
+        far.keyspace.delete('key');
+        far.hang(0.8 * FAR_MS);
+      }
+      receive(connection, text);
+    });
 
-    await msToGet(host.mutex('key', OPTIONS));
-    await masters.advance(2 * LONGEST_FAR_MS);
+    (await masters.run(host.mutex('key', OPTIONS).acquire())).handOver();
+    // The next holder has released the lock before that grant.
+    for (const index of [0, 1]) masters.at(index).keyspace.delete('key');
+    await masters.advanceUntil(() => acquireCount === 2 && hasKey(far, 'key'));
+    await masters.advance(GUARD_MS / 2);
 
-    expect(masters.all.filter((server) => hasKey(server, 'key'))).to.have.length(0);
+    expect(hasKey(far, 'key')).to.equal(false);
   });
 
   describe('with the default wait', () => {
@@ -301,7 +308,7 @@ describe('A waiting call beside a distant master', () => {
       expect(await masters.run(codeOf(host.mutex('key', { ttl: GUARD_MS }).acquire()))).to.equal('LOCK_TIMEOUT');
     });
 
-    it('keeps waiting while the holders change, although most of its rounds are abandoned', async () => {
+    it('keeps waiting while the holders change, although the near masters never agree', async () => {
       const host = await openHost([NEAR_MS, NEAR_MS, FAR_MS / 4]);
       churn([0, 1, 2]);
       let hasEnded = false;

@@ -107,6 +107,14 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     title: 'may be deleted only from the masters',
   },
   {
+    bug: "a straggler's refusal of the first round hides its grant of the second from a hand-over",
+    file: 'lib/quorum/QuorumLock.ts',
+    text: 'if (round === this.#round) this.setState',
+    replacement: 'this.setState',
+    spec: 'spec/unit/acquire/far-master.spec.ts',
+    title: 'leaves nothing there after a hand-over',
+  },
+  {
     bug: "a repair replaces another client's token",
     file: 'lib/protocol/lua/repair.lua',
     text: 'otherHolders[i] = others or false',
