@@ -189,7 +189,7 @@ export class SimulatedSystem {
     const numbers = this.numbersOf(application);
     const record = this.isGuarded ? membershipIdsOf(this.#addressesOf(application), application.keyPrefix) : null;
     const handles = numbers.map((number) => this.#handleOf(number));
-    return new MasterSet(handles, record, this.schedule.regions?.quorum);
+    return new MasterSet(handles, record, this.#regionsOf(application)?.quorum);
   }
 
   #handleOf(master: number): MasterHandle {
@@ -220,14 +220,20 @@ export class SimulatedSystem {
     return { connections: numbers.map((number) => ({ host: `${alias}${number}`, port: 6379, ...credentials })) };
   }
 
+  /** The quorum of the regions is that of the main membership, and would be invalid for a guest with one master. */
+  #regionsOf({ masters }: Application): Schedule['regions'] {
+    return masters === null ? this.schedule.regions : undefined;
+  }
+
   #createClient(machine: Machine, name: string, application: Application, masters: MasterSet): Client {
     const { keyPrefix, user } = application;
     if (user !== undefined) this.rights.add(user, keyPrefix);
-    const { regions } = this.schedule;
+    const regions = this.#regionsOf(application);
     const options = {
       restart_guard: this.fault.restartGuardMs ?? GUARD_MS,
       key_prefix: keyPrefix,
       outage_timeout: this.schedule.outageTimeoutMs ?? null,
+      retries: this.schedule.retries ?? null,
       // docs/regions.md advises this timeout.
       ...(regions && { quorum: regions.quorum, connect_timeout: 10_000 }),
     };

@@ -20,6 +20,7 @@ describe('The library in a simulation with standalone masters', function () {
   // These schedules have twice as many clients, and all of them contend.
   itSurvivesMix('regions', 12);
   itSurvivesMix('deadlines', SEEDS / 2);
+  itSurvivesMix('minorities', 12);
   // Each of these schedules waits out four rollouts, so it takes several times as long.
   itSurvivesMix('one master to three and back', SEEDS / 10);
 });

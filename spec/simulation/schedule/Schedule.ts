@@ -26,9 +26,14 @@ export interface Schedule {
   readonly sparesUsedAgoMs?: number;
   /** The mean latency between a client and a master. */
   readonly latencyMs: number;
-  /** Present if the masters are at fixed distances, which replace `latencyMs`. Such a schedule must not contain faults. */
+  /**
+   * Present if the masters are at fixed distances, which replace `latencyMs`. The only fault in such a schedule may be a
+   * minority that is down.
+   */
   readonly regions?: Regions;
   readonly steps: readonly Step[];
+  /** `options.retries` of all clients. By default it is not set. */
+  readonly retries?: number | null;
   /** `options.outage_timeout` of all clients. Default null. */
   readonly outageTimeoutMs?: number | null;
   /**

@@ -8,7 +8,7 @@ import type { LeaseRequest, Schedule, Step } from './Schedule';
 const CLIENTS = 3;
 
 /** Round trips in ms, with a row for each zone of clients and a column for each master. */
-const FAR_MINORITIES = [
+export const FAR_MINORITIES = [
   [
     [1, 4, 80],
     [4, 1, 80],
@@ -23,12 +23,12 @@ const FAR_MINORITIES = [
   ],
 ] as const;
 
-type Wanted = Pick<LeaseRequest, 'keys' | 'lockKind'>;
+export type Wanted = Pick<LeaseRequest, 'keys' | 'lockKind'>;
 
 const READER: Wanted = { keys: ['a'], lockKind: 'reader' };
 
 /** The locks from which the calls of one schedule choose. */
-const LOCKS: readonly (readonly Wanted[])[] = [
+export const LOCKS: readonly (readonly Wanted[])[] = [
   [{ keys: ['a'] }],
   [{ keys: ['s'], lockKind: 3 }],
   [READER, READER, READER, { keys: ['a'] }],
@@ -36,7 +36,7 @@ const LOCKS: readonly (readonly Wanted[])[] = [
 ];
 
 /** Enough for the clients to open their locks. */
-const OPENING_MS = 4000;
+export const OPENING_MS = 4000;
 
 /** Most calls have the same settings, so that they can take over each other's grants. */
 function callFor(locks: readonly Wanted[], cancelAfterMs: number): fc.Arbitrary<Step> {

@@ -5,6 +5,7 @@ import { heldLocks } from './heldLocks';
 import { largeSemaphores } from './largeSemaphores';
 import { loweredPermits } from './loweredPermits';
 import { SHARED } from './mixes';
+import { minorities } from './minorities';
 import { movedNames } from './movedNames';
 import { procedures, roundTrips } from './procedures';
 import { queues } from './queues';
@@ -112,6 +113,7 @@ const MIXES = {
   queues,
   regions,
   deadlines,
+  minorities,
   ...SHARED,
   stalls,
   'slow quorum': slowQuorum,
