@@ -143,6 +143,10 @@ local function waitFor(awaited)
   -- The keepalive of a caller that polls must stay empty.
   local keepalive = position >= 0 and keepaliveWithAge(queueTtlMs, waitTime, localWaitMs)
   if keepalive then redis.pcall('set', keepaliveKey(KEYS[awaited], waiterId), keepalive, 'PX', queueTtlMs) end
+  if isReaderToken(holders[awaited]) then
+    include('notifyOvertakingReaders')
+    notifyOvertakingReaders(KEYS[awaited])
+  end
 
   local isReserving = false
   if tonumber(reserveMs) > 0 then

@@ -69,5 +69,9 @@ local position = -1
 if waiterId then
   include('enqueue')
   position = enqueue(key, waiterId, waitTime, queueTtlMs)
+  if isReaderToken(value) then
+    include('notifyOvertakingReaders')
+    notifyOvertakingReaders(key)
+  end
 end
 return { 'taken', redis.call('pttl', key), willNotify and position or -1, holderId, owner, fingerprint }

@@ -1,7 +1,9 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
 import { until } from '../../support/until';
 import { GENEROUS_TIMEOUTS, useLocks, useMasters } from '../../support/locks';
+import { inBackground, promptly } from '../../support/waiting';
 
 const TTL_MS = 30_000;
 /** Longer than any test. */
@@ -69,6 +71,28 @@ for (const size of [1, 3]) {
       expect(await ended).to.be.instanceOf(RangeError);
       expect((await Promise.all(late)).every((lease) => lease.isValid())).to.equal(true);
     });
+
+    for (const keys of [['prices'], ['prices', 'stock']]) {
+      it(`serve the readers between two writers of one process for ${keys.length} keys when the first gives up`, async () => {
+        const slow = locks.opener(masters, { ...GENEROUS_TIMEOUTS, retry_timeout: LONG_MS });
+        const [reader, writers, late] = await Promise.all([open(), slow(), slow()]);
+        await reader.acquireLease(null, 'prices', LONG_MS, SHARED);
+        const waits = async (count: number): Promise<boolean> =>
+          (await reader.inspect(null, 'prices')).waiters.length === count;
+        const stop = new AbortController();
+        void inBackground(writers.acquireLease(null, keys, TTL_MS, { timeout: LONG_MS, signal: stop.signal }));
+        await until(() => waits(1), 'the first writer waits');
+        const reading = inBackground(late.acquireLease(null, 'prices', TTL_MS, { shared: true, timeout: LONG_MS }));
+        await until(() => waits(2), 'the reader waits');
+        // The masters order waits by estimates of their start, so the second writer must be clearly later.
+        await sleep(500);
+        void inBackground(writers.acquireLease(null, keys, TTL_MS, { timeout: LONG_MS }));
+        await until(() => writers.getStatus().waiters === 2, 'both writers wait');
+        stop.abort();
+
+        expect((await promptly(reading, 'the reader is served')).isValid()).to.equal(true);
+      });
+    }
 
     it("keep one reader's lease while other readers come and go", async () => {
       const [reader, visitor] = await Promise.all([open(), open()]);

@@ -29,6 +29,7 @@ import { indexed } from '../fixtures/readerIndex';
 import { acquire, by } from '../fixtures/requests';
 import {
   aheadOf,
+  asReader,
   DEPARTED,
   FIRST,
   forPermit,
@@ -342,6 +343,21 @@ export const ACQUIRE_MULTI_ROWS: readonly Row[] = [
     call: wait(),
     reply: refusal(TTL, 0, 2, [SHARED, HELD, null]),
     after: { a: TWO_READERS, b: text(THEIRS), ...queuedFor('b') },
+  },
+  {
+    rule: "notifies the readers that only an earlier call of the caller's process kept from sharing the awaited key",
+    before: { a: TWO_READERS, ...waiting([{ ...US, waitedMs: FIRST.waitedMs }, asReader(SECOND)], 'a') },
+    call: wait(),
+    reply: refusal(TTL, 1, 1, [SHARED, null, null]),
+    after: { a: TWO_READERS, ...queuedFor('a', asReader(SECOND)) },
+    messages: [notice(asReader(SECOND), 'a')],
+  },
+  {
+    rule: 'notifies no reader while a writer holds the awaited key',
+    before: { a: text(THEIRS), ...waiting([asReader(SECOND)], 'a') },
+    call: wait(),
+    reply: refusal(TTL, 1, 1, [HELD, null, null]),
+    after: { a: text(THEIRS), ...queuedFor('a', asReader(SECOND)) },
   },
   {
     rule: 'describes the first key if readers have all the held ones',

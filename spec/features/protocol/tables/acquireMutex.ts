@@ -23,6 +23,7 @@ import { indexed } from '../fixtures/readerIndex';
 import { acquire, by } from '../fixtures/requests';
 import {
   aheadOf,
+  asReader,
   DEPARTED,
   FIRST,
   forPermit,
@@ -239,6 +240,55 @@ const QUEUEING: readonly Row[] = [
   })),
 ];
 
+const READ: Keys = { key: text(READER_A, LONGER) };
+const WAITING_READER = asReader(SECOND);
+const takenByReader = (position: number): unknown => ['taken', LONGER, position, holderIdOf(READER_A), OWNER];
+/** The entry that an earlier call of the caller's process has left. */
+const earlierCall = (waiter: Waiter): Waiter => ({ ...waiter, waitedMs: FIRST.waitedMs });
+const LATE_POLLER = { ...POLLING, waitedMs: US.waitedMs };
+
+const BEHIND_READERS: readonly Row[] = [
+  {
+    rule: "notifies the readers that only an earlier call of the caller's process kept from sharing the key",
+    before: { ...READ, ...waiting([earlierCall(US), WAITING_READER, asReader(LATER)]) },
+    call: acquire(by(US)),
+    reply: takenByReader(1),
+    after: { ...READ, ...waiting([WAITING_READER, US, asReader(LATER)]) },
+    messages: [notice(WAITING_READER)],
+  },
+  {
+    rule: 'notifies those readers for a caller that polls too',
+    before: { ...READ, ...waiting([POLLING, WAITING_READER]) },
+    call: acquire(by(LATE_POLLER)),
+    reply: takenByReader(-1),
+    after: { ...READ, ...waiting([WAITING_READER]), ...queue([WAITING_READER, LATE_POLLER]), ...keepalive(POLLING) },
+    messages: [notice(WAITING_READER)],
+  },
+  {
+    rule: 'notifies no reader while a writer holds the key',
+    before: { ...HELD, ...waiting([earlierCall(US), WAITING_READER]) },
+    call: acquire(by(US)),
+    reply: taken(1),
+    after: { ...HELD, ...waiting([WAITING_READER, US]) },
+  },
+  {
+    rule: 'notifies no reader behind another writer, and reads only the head of the queue to find that out',
+    before: { ...READ, ...waiting([FIRST, WAITING_READER]) },
+    call: acquire(by(US)),
+    reply: takenByReader(2),
+    after: { ...READ, ...waiting([FIRST, WAITING_READER, US]) },
+    commands: { get: 1, pttl: 2, time: 1, zadd: 1, pubsub: 1, set: 2, zrank: 1, zrange: 1 },
+  },
+  {
+    rule: 'still queues the caller behind readers if ZRANGE is denied',
+    before: { ...READ, ...waiting([WAITING_READER]) },
+    acl: '-zrange',
+    call: acquire(by(US)),
+    reply: takenByReader(1),
+    after: { ...READ, ...waiting([WAITING_READER, US]) },
+  },
+];
+
 /** A row in which the caller gets the free key although others are waiting for it. */
 function overtakes(rule: string, before: Keys, call: ScriptCall = acquire(by(US))): Row {
   return { rule, before, call, reply: 1, after: { ...before, key: text(OURS) } };
@@ -333,5 +383,6 @@ export const ACQUIRE_MUTEX_ROWS: readonly Row[] = [
   },
   ...REFUSALS,
   ...QUEUEING,
+  ...BEHIND_READERS,
   ...AFTER_AN_EXPIRY,
 ];
