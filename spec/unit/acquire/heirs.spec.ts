@@ -216,6 +216,35 @@ describe('The grant of a cancelled call', () => {
       return count;
     }
 
+    for (const [kind, lockerOf] of Object.entries<(lock: RedisLock) => Locker>({
+      readers: (lock) => lock.readWriteLock('key').read,
+      'a large semaphore': (lock) => lock.semaphore('key', 1_000),
+    })) {
+      for (const masterCount of [1, 3]) {
+        it(`lets ${kind} with different TTLs recover from a refusal on ${masterCount} masters`, async () => {
+          const [locker, blocker] = [
+            lockerOf(await masters.open({}, masterCount)),
+            await masters.open({}, masterCount),
+          ];
+          const blocking = kind === 'readers' ? blocker.mutex('key') : blocker.semaphore('key', 1_000);
+          const holds = Array.from({ length: kind === 'readers' ? 1 : 1_000 }, () => blocking.acquire(OPTIONS));
+          const leases = await masters.run(Promise.all(holds));
+          const calls: Promise<unknown>[] = [];
+          while (calls.length < 500) {
+            if (calls.length === DEADLINE_MS) for (const lease of leases) void lease.release();
+            const controller = new AbortController();
+            setTimeout(() => controller.abort(), DEADLINE_MS);
+            const options = { ttl: TTL_MS + calls.length, timeout: TTL_MS, signal: controller.signal };
+            calls.push(inBackground(locker.withLock(() => {}, options)));
+            await masters.advance(2);
+          }
+          const latest = (await masters.run(Promise.allSettled(calls))).slice(-200);
+
+          expect(latest.filter(({ status }) => status === 'rejected')).to.have.length(0);
+        });
+      }
+    }
+
     for (const [kind, lockerOf] of Object.entries(KINDS)) {
       for (const masterCount of [1, 3]) {
         it(`keeps ${kind} serving on ${masterCount} masters, at least half as fast as with timeouts`, async () => {
