@@ -32,6 +32,19 @@ describe('The cause of a NO_QUORUM error', () => {
   });
 });
 
+describe('The advice of a NO_QUORUM error', () => {
+  for (const kind of ['unadmitted', 'recovering', 'quarantined', 'cluster-down'] as const) {
+    it(`for the cause ${kind} does not ask for another call, which for releaseLock could free another lock`, () => {
+      const report = toMasterReport({ address: 'm', vote: { kind: 'none', error: new MasterError('m', kind, 'why') } });
+      const { message } = noQuorumError(null, 'Not released', { quorum: 1, masters: [], labelOf: String }, [report]);
+
+      expect(message)
+        .to.match(/\(why\)\. \w/)
+        .and.not.to.match(/again/i);
+    });
+  }
+});
+
 describe('The count of voters in a NO_QUORUM error', () => {
   const countWith = (quorum: number): string | undefined => {
     const masters = [GRANTED, null].map((vote) => toMasterReport({ address: 'm', vote }));
