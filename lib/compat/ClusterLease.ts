@@ -135,9 +135,20 @@ export class ClusterLease implements Renewable {
     return this.quorumLease.remainingMaxHoldMs();
   }
 
-  /** Ends the lease for good if it has expired. */
+  /**
+   * Ends the lease for good if it has expired, or if either part is lost. Like a renewal, it restores a plain key that
+   * has disappeared, but it changes the TTL of none that exists.
+   */
   async verify(): Promise<void> {
     if (this.#hasExpiredUnnoticed) this.#lose(PLAIN_KEY_EXPIRED);
+    await this.quorumLease.verify();
+    const remainingMs = Math.ceil(this.#plainRemainingMs());
+    if (!this.isValid()) return;
+    const driftMs = remainingMs - healthOf(this.session).rounds.validityMs(remainingMs);
+    const expiry = { ttlMs: Math.ceil(remainingMs + driftMs), maxReplacedMs: 0 };
+    // An unreachable node decides nothing, so the validity stands.
+    const result = await this.plainKeys.write(expiry, () => this.quorumLease.isValid()).catch(() => null);
+    if (result === 'contended') this.#lose(PLAIN_KEY_TAKEN);
   }
 
   /** Makes {@link signal} fire as soon as either part is lost. */

@@ -5,6 +5,7 @@ import { createCluster } from 'redis';
 import OldRedlock from 'redlock';
 import { spy } from 'sinon';
 import { RedisLock } from '../../../lib';
+import { LUA } from '../../../lib/protocol/scripts.generated';
 import { MAX_CONCURRENT_ROUNDS } from '../../../lib/quorum/limits/RoundLimiter';
 import Redlock, { ExecutionError, Lock, ResourceLockedError } from '../../../lib/redlock';
 import type { ClusterNode } from '../../support/cluster/ClusterNode';
@@ -144,6 +145,67 @@ describe('Redlock on a Redis Cluster, next to hosts that run the redlock package
     expect(await succeeds(using)).to.equal(false);
     expect(error).to.be.instanceOf(ExecutionError);
     expect(await redis.get('stolen')).to.equal('token of an old host');
+  });
+
+  describe('when a subclass has extended the lock of using beyond its duration', () => {
+    class ExtendingRedlock extends Redlock {
+      override async acquire(...args: Parameters<Redlock['acquire']>): Promise<Lock> {
+        const lock = await super.acquire(...args);
+        await lock.extend(LONG);
+        return lock;
+      }
+    }
+    const extendingHost = (client = connect()): Redlock => new ExtendingRedlock([client], ONCE);
+
+    for (const [loss, cause] of Object.entries({
+      'its release by force': (key: string): Promise<unknown> => quorumOnly.forceRelease(null, key),
+      'an old host that has taken the plain key': (key: string): Promise<unknown> => redis.set(key, 'old', 'PX', LONG),
+    })) {
+      it(`notices ${loss}, and then writes no plain key`, async () => {
+        const client = connect();
+        let [hasNoticed, hasWrittenSince] = [false, false];
+        const using = extendingHost(client).using([loss], SHORT, async (signal) => {
+          const send = client.eval.bind(client) as (...args: unknown[]) => Promise<unknown>;
+          const watchedEval = (...args: unknown[]): Promise<unknown> => {
+            hasWrittenSince ||= signal.aborted && args[0] === LUA.writePlainKeys;
+            return send(...args);
+          };
+          Object.assign(client, { eval: watchedEval });
+          await cause(loss);
+          await until(() => signal.aborted, 'the signal is aborted');
+          hasNoticed = true;
+        });
+
+        expect([await succeeds(using), hasNoticed, hasWrittenSince]).to.eql([false, true, false]);
+      });
+    }
+
+    it('leaves the time of the plain key as it is, and restores a lost one for the time that is left', async () => {
+      const client = connect();
+      await extendingHost(client).using(['lengthened'], SHORT, async (signal) => {
+        await redis.pexpire('lengthened', 2 * LONG);
+        const write = spy(client, 'eval');
+        await until(() => write.callCount > 1, 'the plain key has been checked');
+        expect(await redis.pttl('lengthened')).to.be.above(LONG);
+        await redis.del('lengthened');
+        await until(async () => (await redis.exists('lengthened')) === 1, 'the plain key is restored');
+
+        expect(await redis.pttl('lengthened')).to.be.within(LONG / 2, LONG);
+        expect(signal.aborted).to.equal(false);
+      });
+    });
+
+    it('keeps the lock while the plain key is unreachable', async () => {
+      const client = connect();
+      await extendingHost(client).using(['unreachable'], SHORT, async (signal) => {
+        let failureCount = 0;
+        const repair = breakScripts(client, () => Promise.reject(new Error(`failure ${(failureCount += 1)}`)));
+        await until(() => failureCount > 1, 'the plain key has been checked twice');
+        repair();
+
+        expect(signal.aborted).to.equal(false);
+      });
+    });
   });
 
   it('does not abort the signal of using when a renewal is answered after the release', async () => {
