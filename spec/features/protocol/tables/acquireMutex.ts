@@ -36,6 +36,7 @@ import {
   runnerUpNotice,
   SECOND,
   US,
+  type Waiter,
   waiting,
 } from '../fixtures/waiters';
 import type { Keys, Row } from '../Row';
