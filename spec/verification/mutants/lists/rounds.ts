@@ -176,7 +176,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     text: 'if (isSkipped) void verifyInstead(renewal);',
     replacement: '',
     spec: 'spec/unit/lease/noticedLosses.spec.ts',
-    title: 'is noticed by a mutex on 3 masters',
+    title: 'is noticed if the extension has reached maxHold',
   },
   {
     bug: 'the verifications of an extended lease pile up',
@@ -200,7 +200,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     text: 'votes.goneCount + votes.pendingCount',
     replacement: 'votes.goneCount',
     spec: 'spec/unit/quorum/extend.spec.ts',
-    title: 'waits for the vote that decides whether 3 masters',
+    title: 'waits for the vote that decides whether',
   },
   {
     bug: 'a known orphan becomes an unlikely one',
