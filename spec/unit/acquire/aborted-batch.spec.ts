@@ -1,6 +1,7 @@
 /** A script that awaits a batch with `Promise.all` exits at the first rejection. No grant may be left by then. */
 import { expect } from 'chai';
 import type { Locker } from '../../../lib';
+import { codeOf } from '../../support/codeOf';
 import { GUARD_MS, hasKey, useVirtualMasters } from '../../support/virtualMasters';
 import { inBackground, rejectionOf } from '../../support/waiting';
 
@@ -68,6 +69,18 @@ describe('Calls that share a signal', () => {
     stop.abort();
 
     expect(await masters.run(rejection, 1)).to.equal(stop.signal.reason);
+  });
+
+  it('keep their own timeouts beside a hung server, as long as the signal has not fired', async () => {
+    const host = await masters.open({}, 1);
+    const { signal } = new AbortController();
+    await masters.run(host.mutex('busy', OPTIONS).acquire());
+    masters.at(0).hang(GUARD_MS / 10);
+    void inBackground(host.mutex('free', OPTIONS).acquire({ signal }));
+
+    const code = codeOf(host.mutex('busy', OPTIONS).acquire({ signal, timeout: 10 }));
+
+    expect(await masters.run(code, NODE_TIMEOUT_MS / 5)).to.equal('LOCK_TIMEOUT');
   });
 
   it('wait for a hung server no longer than its round does, and only on the instance that uses it', async () => {

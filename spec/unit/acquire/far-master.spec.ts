@@ -2,14 +2,10 @@
 import { expect } from 'chai';
 import { createSandbox } from 'sinon';
 import type { Locker, RedisLock } from '../../../lib';
-import { RoundTrips } from '../../../lib/master/connection/RoundTrips';
-import { EXCLUSIVE } from '../../../lib/protocol/lockKinds';
-import { decodeRefusal } from '../../../lib/protocol/refusal';
 import { QuorumLock } from '../../../lib/quorum/QuorumLock';
 import { Rounds } from '../../../lib/quorum/Rounds';
 import { MAX_SPLIT_VOTE_ROUNDS } from '../../../lib/quorum/splitVotes';
-import { Stragglers } from '../../../lib/quorum/Stragglers';
-import { GRANTED, grantVerdict, Votes } from '../../../lib/quorum/Votes';
+import { Votes } from '../../../lib/quorum/Votes';
 import { sleep } from '../../../lib/runtime/sleep';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import { codeOf } from '../../support/codeOf';
@@ -68,11 +64,16 @@ describe('A call beside a distant master', () => {
   }
 
   it('does the same beside a master that has just begun to hang, once it has found the lock busy', async () => {
-    const host = await openHost([NEAR_MS, NEAR_MS, NEAR_MS]);
+    const host = await openHost([NEAR_MS, NEAR_MS, NEAR_MS], { retry_timeout: NEAR_MS, retry_jitter: 0 });
     masters.at(2).hang(GUARD_MS / 5);
-    occupy(masters.at(0), 5 * NEAR_MS);
-    occupy(masters.at(1), 5 * NEAR_MS);
-    setTimeout(() => occupy(masters.at(1), 6 * NEAR_MS, 'key', 'another'), 4 * NEAR_MS);
+    for (const index of [0, 1]) occupy(masters.at(index), GUARD_MS);
+    const attempts = sandbox.stub(Rounds.prototype, 'acquire').callsFake(function (this: Rounds, ...args) {
+      if (attempts.callCount === 2) {
+        masters.at(0).keyspace.delete('key');
+        crossRelease();
+      }
+      return attempts.wrappedMethod.apply(this, args);
+    });
 
     expect(await msToGet(host.mutex('key', OPTIONS))).to.be.below(SHORTEST_FAR_MS);
   });
@@ -195,25 +196,22 @@ describe('A call beside a distant master', () => {
         changeHolder(this.round);
         repeats.wrappedMethod.call(this);
       });
+      const attempts = sandbox.spy(Rounds.prototype, 'acquire');
 
       expect(await masters.run(host.mutex('key', { ttl }).tryAcquire())).to.not.equal(null);
+      expect(attempts.callCount, 'the tokens that the call has used').to.equal(1);
       expect(repeats.callCount).to.be.within(1, MAX_SPLIT_VOTE_ROUNDS - 1);
     });
   }
 
-  it('remembers a bounded number of holders', async () => {
-    const voters = ['a', 'b', 'c'].map((address) => ({ address, roundTrips: new RoundTrips() }));
-    const stragglers = new Stragglers(voters, 2);
-    const isNewHolder = async (index: number): Promise<boolean> => {
-      const votes = new Votes(voters, 2, grantVerdict);
-      votes.cast(0, GRANTED);
-      votes.cast(1, decodeRefusal(1, 'token', [GUARD_MS, 0, `${index} holder`]));
-      return (await stragglers.leaveOut(votes, EXCLUSIVE, () => Infinity)) !== null;
-    };
-    await masters.run(Promise.all(Array.from({ length: 1001 }, (_, index) => isNewHolder(index))));
-    await masters.advance(FAR_MS);
+  it('takes its request back from it at once if others are splitting the near masters', async () => {
+    const host = await openHost();
+    for (const index of [0, 1]) occupy(masters.at(index), GUARD_MS, 'key', `${index} contender`);
+    const releases = sandbox.spy(Rounds.prototype, 'release');
 
-    expect(await masters.run(Promise.all([isNewHolder(1), isNewHolder(0)]))).to.deep.equal([false, true]);
+    expect(await masters.run(host.mutex('key', { ttl: GUARD_MS }).tryAcquire(), SHORTEST_FAR_MS / 2)).to.equal(null);
+
+    expect(releases.args.map(([, , only]) => [...(only ?? [])])).to.deep.equal([[2]]);
   });
 
   it('waits for it if a near master is down', async () => {
@@ -227,9 +225,10 @@ describe('A call beside a distant master', () => {
 
   it('waits for it if its timeout has passed meanwhile, and so gets the free lock', async () => {
     const host = await openHost();
-    occupy(masters.at(1), GUARD_MS);
+    // The leftover has the lowest id, so the call would have to defer to it.
+    occupy(masters.at(1), GUARD_MS, 'key', '00000000');
 
-    expect(await msToGet(host.mutex('key', { ...OPTIONS, timeout: 2 * NEAR_MS }))).to.be.at.least(SHORTEST_FAR_MS);
+    expect(await msToGet(host.mutex('key', { ...OPTIONS, timeout: NEAR_MS }))).to.be.at.least(SHORTEST_FAR_MS);
   });
 
   it('reports an outage if too few masters can vote, although two of them disagree', async () => {
@@ -262,27 +261,29 @@ describe('A call beside a distant master', () => {
     }
   }
 
-  it('leaves nothing there after a hand-over, if that master refuses the first round and grants the second', async () => {
-    const host = await openHost();
+  it('leaves nothing there after a hand-over between its refusal of one round and its grant of the next', async () => {
+    const host = await openHost(undefined, { node_timeout: 10 * FAR_MS });
     const far = masters.at(2);
     occupy(far, GUARD_MS);
     crossRelease('zzzzzzzz');
-    // The second round is held up, as by a lost packet, until the first one's refusal has arrived.
+    // The second round is held up, as by a lost packet, until the refusal of the first has arrived.
     const receive = far.receive.bind(far);
     let acquireCount = 0;
     sandbox.stub(far, 'receive').callsFake((connection, text) => {
-      if (text.includes('\r\nkey\r\n')) acquireCount += 1;
-      if (acquireCount === 2 && text.includes('\r\nkey\r\n')) {
+      if (text.includes('\r\nkey\r\n') && ++acquireCount === 2) {
         far.keyspace.delete('key');
-        far.hang(0.8 * FAR_MS);
+        far.hang(2 * FAR_MS);
       }
       receive(connection, text);
     });
+    const lease = await masters.run(host.mutex('key', OPTIONS).acquire());
+    await masters.advanceUntil(() => acquireCount >= 2);
+    await masters.advance(FAR_MS);
 
-    (await masters.run(host.mutex('key', OPTIONS).acquire())).handOver();
-    // The next holder has released the lock before that grant.
+    lease.handOver();
+    // The next holder releases the lock before that grant.
     for (const index of [0, 1]) masters.at(index).keyspace.delete('key');
-    await masters.advanceUntil(() => acquireCount === 2 && hasKey(far, 'key'));
+    await masters.advanceUntil(() => hasKey(far, 'key'));
     await masters.advance(GUARD_MS / 2);
 
     expect(hasKey(far, 'key')).to.equal(false);
