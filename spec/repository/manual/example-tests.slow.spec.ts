@@ -45,6 +45,33 @@ describe('The example unit tests', function () {
     });
   }
 
+  it('can make assertions on a lock and a mutex with Vitest and object-inspect', async () => {
+    const library = join(project, 'library.js');
+    await build({ entryPoints: [join(ROOT, 'lib', 'index.ts')], outfile: library, bundle: true, platform: 'node' });
+    // Express depends on object-inspect, with which Tape describes values.
+    const test = `import { createRequire } from 'node:module';
+      import { expect, test, vi } from 'vitest';
+      const require = createRequire(import.meta.url);
+      const objectInspect = createRequire(require.resolve('express'))('object-inspect');
+      const lock = new (require('./library').RedisLock)('memory://assertions');
+      for (const value of [lock, lock.mutex(['a', 'b'])]) {
+        test('describes', () => {
+          const inspect = vi.spyOn(value, 'inspect');
+          const callback = vi.fn();
+          callback(value);
+          expect(callback).toHaveBeenCalledWith(value);
+          expect([value]).toContain(value);
+          expect(objectInspect(value)).toContain(value.constructor.name);
+          expect(inspect.mock.calls.length).toBe(0);
+        }, 60000);
+      }`;
+    writeFileSync(join(project, 'assertions.test.mjs'), test);
+    const vitest = [join(ROOT, 'node_modules/vitest/vitest.mjs'), 'run', 'assertions'];
+    const { stdout } = await promisify(execFile)(process.execPath, vitest, { cwd: project });
+
+    expect(stripVTControlCharacters(stdout)).to.match(/Tests +2 passed/);
+  });
+
   it('leave no handle that Jest reports as open', async () => {
     const library = join(project, 'library.js');
     await build({ entryPoints: [join(ROOT, 'lib', 'index.ts')], outfile: library, bundle: true, platform: 'node' });
