@@ -61,8 +61,16 @@ export function formatLockInfo(info: LockInfo): string {
 }
 
 /** Completes the phrase "the lock is held". */
-export function heldBy({ owner, since }: LockHolder): string {
-  return owner === null ? 'by another library, or by data that is not a lock' : printable(`by ${owner} since ${since}`);
+export function heldBy(holder: LockHolder): string {
+  const { owner, since } = holder;
+  if (owner === null) return 'by another library, or by data that is not a lock';
+  return printable(`by ${owner} since ${since}`) + permitsText([holder]);
+}
+
+/** Names the permits of a semaphore's holders, as in " (permit 2)". It is empty for any other kind of lock. */
+function permitsText(holders: readonly LockHolder[]): string {
+  const permits = holders.flatMap(({ permit }) => permit ?? []);
+  return permits.length === 0 ? '' : ` (permit${permits.length === 1 ? '' : 's'} ${permits.join(', ')})`;
 }
 
 function holderText(holder: LockHolder): string {
@@ -76,7 +84,9 @@ export function formatForcedRelease(key: string, holders: readonly LockHolder[])
   const name = quoteKey(key);
   if (holders.length === 0)
     return `Nothing was released: nobody holds the lock ${name}, or its holder has just released it.\n`;
-  const owners = [...new Set(holders.map(({ owner }) => printable(owner ?? 'another client')))].join(' and ');
+  const ownerText = (owner: string | null): string =>
+    printable(owner ?? 'another client') + permitsText(holders.filter((holder) => holder.owner === owner));
+  const owners = [...new Set(holders.map(({ owner }) => owner))].map(ownerText).join(' and ');
   return `Released the lock ${name}, held by ${owners}. This does not stop a holder that is still running.\n`;
 }
 

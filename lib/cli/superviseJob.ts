@@ -42,9 +42,10 @@ export async function superviseJob(
   const { ttlMs, releaseOnExit } = request;
   const key = quoteKey(request.key);
   const token = lease.fencingToken === null ? {} : { REDLOCK_FENCING_TOKEN: String(lease.fencingToken) };
+  const permit = lease.permit === undefined ? {} : { REDLOCK_PERMIT: String(lease.permit) };
   let job: ProcessTree;
   try {
-    job = new ProcessTree(request, { ...process.env, ...token }, inherited, signals.watchdog);
+    job = new ProcessTree(request, { ...process.env, ...token, ...permit }, inherited, signals.watchdog);
   } catch (error) {
     return { error: error as Error };
   }

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import type { LockInfo } from '../../../lib';
 import { PATIENT_MS, until } from '../../support/until';
 import { useLocks, useMasters } from '../../support/locks';
-import { urisOf, useCommand, type Ended } from '../../support/command';
+import { REDLOCK, urisOf, useCommand, type Ended } from '../../support/command';
 
 const LONG = 600_000;
 
@@ -27,6 +27,18 @@ describe('The redlock command with semaphores and read locks', function () {
     await Promise.all([lease.release(), other.release()]);
   });
 
+  it('passes the number of its permit in REDLOCK_PERMIT, in place of an inherited one', async () => {
+    const lease = await (await open()).acquireLease(null, 'reports', LONG, { places: 2 });
+    const args = ['run', 'reports', '--places', '2', '--', 'printenv', 'REDLOCK_PERMIT'];
+
+    const { output } = await start(args, undefined, ['env', 'REDLOCK_PERMIT=7', ...REDLOCK]).ended;
+    expect([Number(output), lease.permit]).to.have.members([1, 2]);
+  });
+
+  it('sets no REDLOCK_PERMIT without --places', async () => {
+    expect(await run('run', 'reports', '--', 'printenv', 'REDLOCK_PERMIT')).to.include({ code: 1, output: '' });
+  });
+
   it('runs alongside a reader with --shared, but not without it', async () => {
     const lock = await open({ owner: 'web-1' });
     const lease = await lock.acquireLease(null, 'prices', LONG, { shared: true });
@@ -47,7 +59,7 @@ describe('The redlock command with semaphores and read locks', function () {
     expect(ownersIn(output)).to.have.members(['web-1', 'web-2']);
     const [permitKey = ''] = /^reports redlock:place:\d(?= )/m.exec(output) ?? [];
     expect((await run('release', permitKey, '--force')).output).to.match(
-      /^Released the lock "reports .*", held by web-\d\. /,
+      /^Released the lock "reports .*", held by web-\d \(permit \d\)\. /,
     );
     expect(ownersIn((await run('inspect', 'reports')).output)).to.have.lengthOf(1);
   });
@@ -76,6 +88,6 @@ describe('The redlock command with semaphores and read locks', function () {
     await until(() => printed.includes('waiting'), 'the command reports its wait', PATIENT_MS);
     await lease.release();
     expect(await ended).to.include({ code: 0, output: 'ran\n' });
-    expect(printed).to.match(/^redlock: waiting for the lock "reports", held by web-1 since \S+\n$/);
+    expect(printed).to.match(/^redlock: waiting for the lock "reports", held by web-1 since \S+ \(permit 1\)\n$/);
   });
 });

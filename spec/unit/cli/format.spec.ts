@@ -21,4 +21,10 @@ describe('The formatted output about locks', () => {
       expect(text).to.match(/^[\n -~]*$/);
     });
   }
+
+  it('names the permits that each owner has lost in a release', () => {
+    const holders = ['web-1', 'web-2', 'web-1'].map((owner, index) => ({ ...HOLDER, owner, permit: index + 1 }));
+
+    expect(formatForcedRelease('a', holders)).to.include('held by web-1 (permits 1, 3) and web-2 (permit 2). ');
+  });
 });
