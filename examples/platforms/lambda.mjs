@@ -5,7 +5,8 @@
  * - Await `withLock` before you return. The platform freezes the process between invocations, and a frozen process can neither
  *   renew nor release a lock.
  * - Make the work idempotent. If the lock is lost while the callback runs, `withLock` throws `LOCK_LOST` although the charge may
- *   have succeeded, and the platform may then retry the invocation. The callback's result is in `error.result`.
+ *   have succeeded, and the platform may then retry the invocation, as after any error of the work. The callback's result is in
+ *   `error.result`.
  * - If this function is the only client of several masters, use a call that may wait, and not `tryAcquire` or `timeout: 0`. It can
  *   restore a restarted master only while a call is waiting.
  * - A connection may die during a freeze. The next call replaces it, so give that call a `timeout` of a few seconds.
@@ -23,9 +24,16 @@ const charge = async (orderId) => `charged ${orderId}`;
 export async function handler({ orderId }, context) {
   const maxHold = context.getRemainingTimeInMillis();
   const mutex = lock.mutex(`orders/${orderId}`, { ttl: 10_000, timeout: 2_000, maxHold });
+  let hasStarted = false;
   try {
-    return { statusCode: 200, body: await mutex.withLock(() => charge(orderId)) };
+    const body = await mutex.withLock(() => {
+      hasStarted = true;
+      return charge(orderId);
+    });
+    return { statusCode: 200, body };
   } catch (error) {
+    // A lock inside the work throws the same codes. After a 409 or 503, the client would retry and be charged twice.
+    if (hasStarted) throw error;
     if (isLockError(error, 'LOCK_TIMEOUT')) return { statusCode: 409 };
     if (isLockError(error, 'NO_QUORUM')) return { statusCode: 503 };
     throw error;

@@ -21,17 +21,28 @@ async function work(result) {
   const kind = nextWork;
   nextWork = 'succeeds';
   if (kind === 'throws') throw new Error('${FAILURE}');
+  if (kind === 'finds a busy lock') {
+    await admin.set('ledger', 'held', 'PX', 600_000);
+    await new RedisLock('redis://127.0.0.1:6381').mutex('ledger', { timeout: 0 }).withLock(() => {});
+  }
+  if (kind === 'finds no quorum') {
+    await admin.hset('accounts', 'not', 'a lock');
+    await new RedisLock('redis://127.0.0.1:6381').mutex('accounts', { timeout: 0 }).withLock(() => {});
+  }
   if (kind === 'loses') for (const key of await admin.keys('*')) if (!key.startsWith('bull:')) await admin.del(key);
   return result;
 }`;
 
-/** Makes a call after each bad one, which would fail if the process had crashed or the lock had stayed taken. */
-const CALLS = `
-for (const [id, kind] of ['throws', 'succeeds', 'loses', 'succeeds'].entries()) {
+/** Makes one call for each kind of work, and prints its outcome. */
+const callsWith = (kinds: readonly string[]): string => `
+for (const [id, kind] of ${JSON.stringify(kinds)}.entries()) {
   nextWork = kind;
   console.log('outcome:', await call(String(id)).catch((error) => error.code ?? error.message));
 }
 process.exit();`;
+
+/** Makes a call after each bad one, which would fail if the process had crashed or the lock had stayed taken. */
+const CALLS = callsWith(['throws', 'succeeds', 'loses', 'succeeds']);
 
 interface Recipe {
   /** The recipe without its demonstration, and with `work` in the place of its own work. */
@@ -189,6 +200,20 @@ describe('On a bad day,', function () {
 
       expect(seen.outcomes, seen.log).to.deep.equal([failure, success, loss, success]);
       if (logs) expect(seen.log).to.include(FAILURE);
+    });
+  }
+
+  for (const [name, expected] of [
+    ['the Fastify service', ['500', '500']],
+    ['client-disconnects.mts', ['500', '500']],
+    ['lambda.mjs', ['LOCK_TIMEOUT', 'NO_QUORUM']],
+    ['nextjs.mjs', ['LOCK_TIMEOUT', 'NO_QUORUM']],
+  ] as const) {
+    it(`${name} does not invite a retry if a lock inside its work fails`, async () => {
+      const { source, caller } = RECIPES[name] ?? expect.fail(`${name} is not a recipe`);
+      const seen = await run(WORK, source(), caller, callsWith(['finds a busy lock', 'finds no quorum']));
+
+      expect(seen.outcomes, seen.log).to.deep.equal(expected);
     });
   }
 

@@ -58,6 +58,7 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
   ['POST /orders/17', 'services.slow.spec.ts compares it with the real trace'],
   ['$ redlock status', 'on-call.slow.spec.ts compares it with the real output'],
   ['$ redlock inspect orders/17', 'likewise'],
+  ['$ redlock inspect accounts', 'likewise'],
   [
     'export REDLOCK_CONNECTIONS=redis://127.0.0.1:6381,redis://127.0.0.1:6382,redis://127.0.0.1:6383',
     'the specs of the command set this variable',

@@ -125,6 +125,21 @@ describe('The complete production setup', function () {
     expect(await statuses()).to.deep.equal([200, 200]);
   });
 
+  it('responds with 500 if a lock inside the work fails, because a retry would repeat the work', async () => {
+    const busy =
+      "lock.mutex('ledger').acquire({ timeout: 60_000 }).then(() => lock.mutex('ledger').acquire({ timeout: 0 }))";
+    const unreachable = "new RedisLock('unix:///missing.sock', { connect_timeout: 100 }).open()";
+
+    for (const [work, code] of [
+      [busy, 'LOCK_TIMEOUT'],
+      [unreachable, 'NO_QUORUM'],
+    ]) {
+      const { log, status } = await startService(work);
+      expect(await status('/orders/17')).to.equal(500);
+      await eventually(async () => log.errors.includes(`code: '${code}'`), `the service logs ${code}`);
+    }
+  });
+
   it('has commands that find a stuck lock and free it', async () => {
     const [stuck, other] = [await startService(STUCK_WORK), await startService()];
     void stuck.status('/orders/17');
