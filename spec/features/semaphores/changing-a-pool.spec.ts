@@ -1,4 +1,4 @@
-/** The rollouts of "Changing a pool" in docs/locks.md. */
+/** The rollouts with which docs/locks.md changes a pool of resources. */
 import { expect } from 'chai';
 import type { Lease } from '../../../lib';
 import { LONG, useLocks, useMasters } from '../../support/locks';
