@@ -33,6 +33,12 @@ describe('A URI in the form of another client', () => {
     expect(await configMessageOf(() => parseConfig(list))).to.include('connections.1.uri');
   });
 
+  for (const uri of ['a:6379', 'memory://a/b']) {
+    it(`is not assumed for ${uri}`, async () => {
+      expect(await configMessageOf(() => parseConfig({ connection: { uri } }))).not.to.include('scheme');
+    });
+  }
+
   for (const scheme of ['redis', 'valkeys', 'rediss-cluster', 'redis+sentinel', 'unix']) {
     it(`is not assumed for ${scheme}:// with a password that needs encoding`, async () => {
       expect(await configMessageOf(() => parseConfig(`${scheme}://:#hunter2@a`))).to.include('%23');
