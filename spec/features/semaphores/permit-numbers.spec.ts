@@ -91,7 +91,7 @@ for (const size of [1, 3]) {
       expect(permitsOf(await lock.forceRelease('pool'))).to.eql([permits[1]]);
     });
 
-    it('is not reported for data that is not a lock', async () => {
+    it('is not reported for data that is not a lock @real-masters', async () => {
       for (const master of masters) await master.command('SET', 'app:pool redlock:place:1', 'data');
       const { holders } = await (await open()).inspect('pool redlock:place:1');
 
