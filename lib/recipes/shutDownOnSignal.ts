@@ -2,7 +2,7 @@
 import type { Server } from 'node:http';
 import { hasLifecycle } from '../api/addOns';
 import type { Lock } from '../api/Lock';
-import { describeValue, isDuration, isPresent, toDisplayText } from '../contract/argumentChecks';
+import { describeValue, isDuration, isPresent } from '../contract/argumentChecks';
 import type { CancelSignal } from '../contract/CancelSignal';
 import { OTHER_VERSION, sharedValue } from '../contract/copies';
 import { badOptionError } from '../contract/errors';
@@ -11,6 +11,9 @@ import { Shutdown } from './shutdown/Shutdown';
 import { stoppingController } from './shutdown/stoppingController';
 
 const OPTION_NAMES = ['stop', 'cleanUp', 'deadline'];
+
+const REDLOCK_REMEDY =
+  'The work under a Redlock is not waited for. Pass new RedisLock() instead, and await that work in a function of stop';
 
 /** The options of {@link shutDownOnSignal}. */
 export interface ShutdownOptions {
@@ -32,7 +35,7 @@ export interface ShutdownOptions {
  *    passes the signal on, and waits for its workers.
  * 2. It waits until no lock is held or awaited, for at most half of the time that is left until the deadline.
  * 3. It closes the lock, and waits for the remaining holders.
- * 4. It awaits `cleanUp`, and exits.
+ * 4. It awaits `cleanUp`, gives a pipe up to a second to take the remaining output, and exits.
  *
  * A step that fails is printed and makes the exit code 1, but cuts nothing short. At the deadline, or at a Ctrl+C more
  * than a second after the first signal, the process prints what it was waiting for, and exits with 1.
@@ -67,21 +70,18 @@ export function shutDownOnSignal(lock: Lock, options: ShutdownOptions | null = n
 
 function checkLock(lock: Partial<Lock> | null): void {
   if (isPresent(lock) && hasLifecycle(lock)) return;
-  const problem = typeof lock?.getStatus === 'function' ? OTHER_VERSION : 'must be a RedisLock';
-  throw badOptionError(null, `The first argument of shutDownOnSignal() ${problem}`);
+  throw badOptionError(null, `The first argument of shutDownOnSignal() ${describeWrongLock(lock)}`);
+}
+
+function describeWrongLock(lock: { getStatus?: unknown; using?: unknown } | null): string {
+  if (typeof lock?.getStatus === 'function') return OTHER_VERSION;
+  return typeof lock?.using === 'function' ? `must be a RedisLock. ${REDLOCK_REMEDY}` : 'must be a RedisLock';
 }
 
 function checkShutdownOptions(options: ShutdownOptions): void {
-  if (typeof options !== 'object' || Array.isArray(options)) {
-    const problem = `takes its options as an object, such as { stop: [server] }, but got ${toDisplayText(options)}`;
-    throw badOptionError(null, `shutDownOnSignal() ${problem}`);
-  }
+  if (typeof options !== 'object' || Array.isArray(options)) throw notOptionsError(describeValue(options));
   const unknown = Object.keys(options).find((name) => !OPTION_NAMES.includes(name));
-  if (unknown !== undefined)
-    throw badOptionError(
-      null,
-      `shutDownOnSignal() has no option ${unknown}. Its options are ${OPTION_NAMES.join(', ')}`,
-    );
+  if (unknown !== undefined) throw unknownShutdownOptionError(options, unknown);
 
   const { stop, cleanUp, deadline } = options;
   if (isPresent(stop)) checkStop(stop);
@@ -108,6 +108,18 @@ function isServerOrFunction(entry: unknown): boolean {
   if (typeof entry === 'function') return !('listen' in entry);
   const server = entry as Partial<Server> | null | undefined;
   return typeof server?.closeAllConnections === 'function' && typeof server.prependListener === 'function';
+}
+
+/** If a server or a queue worker is passed as the options, the name is one of its fields, which the user never wrote. */
+function unknownShutdownOptionError(options: object, name: string): Error {
+  if ('listen' in options) return notOptionsError('a server');
+  if ('emit' in options) return notOptionsError('an EventEmitter');
+  return badOptionError(null, `shutDownOnSignal() has no option ${name}. Its options are ${OPTION_NAMES.join(', ')}`);
+}
+
+function notOptionsError(given: string): Error {
+  const problem = `takes its options as an object, such as { stop: [server] }, but got ${given}`;
+  return badOptionError(null, `shutDownOnSignal() ${problem}`);
 }
 
 function badValueError(name: string, expected: string, value: unknown): Error {

@@ -7,12 +7,19 @@ import { Server as NetServer, type Socket } from 'node:net';
 import { isPresent } from '../../contract/argumentChecks';
 import { InFlight } from '../../runtime/InFlight';
 import { settlesWithin } from '../../runtime/sleep';
+import { waitUntilWritten } from './waitUntilWritten';
 
 /**
  * How long idle connections stay open after the last response. A busy client may just be sending its next request, and
  * after a reset it could not tell whether that has run.
  */
 const LINGER_MS = 250;
+
+/** How long a WebSocket stays open for an answer that has not reached its socket yet, as while it is compressed. */
+const ANSWER_MS = 250;
+
+/** The methods of a response through which all changes of its headers pass, including those of `writeHead`. */
+const HEADER_METHODS = ['setHeader', 'appendHeader', 'removeHeader'] as const;
 
 export class ServerCloser {
   #isClosing = false;
@@ -27,7 +34,9 @@ export class ServerCloser {
   readonly #busySockets = new InFlight();
 
   constructor(private readonly server: Server) {
-    server.on('connection', (socket: Socket) => this.#trackSocket(socket));
+    // With TLS, the application reads and writes the socket of the second event.
+    for (const event of ['connection', 'secureConnection'])
+      server.on(event, (socket: Socket) => this.#trackSocket(socket));
     const onRequest = ({ socket }: IncomingMessage, response: ServerResponse): void =>
       this.#trackResponse(socket, response);
     // The application's listener may send the headers at once, so this one has to come first.
@@ -54,10 +63,19 @@ export class ServerCloser {
   /**
    * Closes the remaining connections. A WebSocket has stayed open for the answers of the holders, but would now block
    * the `close` of a framework.
+   *
+   * @param limitMs how long the last of those answers may delay this
    */
-  async disconnect(): Promise<void> {
+  async disconnect(limitMs: number): Promise<void> {
     await this.#busySockets.waitUntilIdle();
+    this.#sockets.forEach(discardInput);
+    await settlesWithin(this.#waitForAnswers(), limitMs);
     for (const socket of this.#sockets) socket.destroy();
+  }
+
+  async #waitForAnswers(): Promise<void> {
+    await settlesWithin(this.#openSockets.waitUntilIdle(), ANSWER_MS);
+    await waitUntilWritten([...this.#sockets]);
   }
 
   /**
@@ -82,7 +100,7 @@ export class ServerCloser {
   }
 
   #trackResponse(socket: Socket, response: ServerResponse): void {
-    // With TLS, this is not the socket of the event `connection`.
+    // The connection may be older than this object.
     this.#trackSocket(socket);
     if (!this.#responses.has(socket)) this.#busySockets.begin();
     this.#responses.set(socket, response);
@@ -97,7 +115,26 @@ export class ServerCloser {
   }
 }
 
-/** A keep-alive connection would bring one request after another. */
+/**
+ * A keep-alive connection would bring one request after another. Event streams and proxies set `Connection: keep-alive`
+ * themselves. Node.js lets that header override `shouldKeepAlive`, and has no event before it sends the headers, so the
+ * response has to ignore such a change.
+ */
 function endKeepAlive(response: ServerResponse): void {
-  if (!response.headersSent) response.setHeader('connection', 'close');
+  if (response.headersSent) return;
+  response.setHeader('connection', 'close');
+  for (const method of HEADER_METHODS) {
+    const change = response[method].bind(response) as (...args: unknown[]) => ServerResponse;
+    response[method] = (name: string, ...rest: unknown[]): ServerResponse =>
+      /^connection$/i.test(name) ? response : change(name, ...rest);
+  }
+}
+
+/**
+ * The lock has closed, so the work of a further message would fail, and an unhandled rejection would skip `cleanUp`.
+ * Pausing the socket is not enough, because a WebSocket library reads what is left in it when it closes.
+ */
+function discardInput(socket: Socket): void {
+  // The new listener also takes the socket away from the HTTP parser, which otherwise reads it directly.
+  socket.removeAllListeners('data').on('data', () => {});
 }

@@ -6,10 +6,12 @@ import type { Lock } from '../../api/Lock';
 import { InFlight } from '../../runtime/InFlight';
 import { settlesWithin } from '../../runtime/sleep';
 import { MAX_TIMER_MS, stallSafeTimer } from '../../runtime/Timer';
+import { ignoreErrorsOnceStopping } from './ignoreErrorsOnceStopping';
 import { describeLocksInUse, hasWaitingCalls, waitUntilUnused } from './locksInUse';
 import { ServerCloser } from './ServerCloser';
 import { stopClusterWorkers } from './stopClusterWorkers';
 import { stoppingController } from './stoppingController';
+import { waitUntilWritten } from './waitUntilWritten';
 
 /** Kubernetes and ECS kill a process 30 s after SIGTERM. */
 const DEFAULT_DEADLINE_MS = 25_000;
@@ -27,6 +29,8 @@ export class Shutdown {
   /** A change after the signal has no effect. */
   deadlineMs = DEFAULT_DEADLINE_MS;
   #state: 'serving' | 'stopping' | 'interruptible' = 'serving';
+  /** The deadline on the monotonic clock. */
+  #endMs = Infinity;
   readonly #locks = new Set<Lock>();
   readonly #stops: Step[] = [{ name: 'the workers of the cluster', run: stopClusterWorkers }];
   readonly #disconnections: Step[] = [];
@@ -39,6 +43,7 @@ export class Shutdown {
       process.emitWarning('shutDownOnSignal() has no effect in a worker thread, which gets no signals');
     // Each open stream of the application may listen to the signal, which is no leak.
     setMaxListeners(Infinity, stoppingController().signal);
+    for (const stream of outputStreams()) ignoreErrorsOnceStopping(stream, stoppingController().signal);
     process.on('SIGTERM', () => this.#begin());
     process.on('SIGINT', () => (this.#state === 'interruptible' ? this.#giveUp('was interrupted') : this.#begin()));
   }
@@ -56,7 +61,8 @@ export class Shutdown {
   addServer(name: string, server: Server): void {
     const closer = new ServerCloser(server);
     this.addStop(name, () => closer.finishResponses());
-    this.#disconnections.push({ name, run: () => closer.disconnect() });
+    // The last answers get half of the remaining time, and `cleanUp` the other half.
+    this.#disconnections.push({ name, run: () => closer.disconnect(this.#remainingMs() / 2) });
   }
 
   /** What was created later may depend on what was created earlier, so it is closed first. */
@@ -69,25 +75,34 @@ export class Shutdown {
     this.#state = 'stopping';
     // If a step blocks the event loop, the copy of the signal must still be read before this timer fires.
     stallSafeTimer(DOUBLED_SIGNAL_MS, () => (this.#state = 'interruptible'));
-    setTimeout(() => this.#giveUp('has timed out'), this.deadlineMs);
-    void this.#shutDown(performance.now() + this.deadlineMs);
+    void this.#shutDown(this.deadlineMs);
   }
 
-  async #shutDown(endMs: number): Promise<void> {
+  async #shutDown(deadlineMs: number): Promise<void> {
+    const deadline = setTimeout(() => this.#giveUp(`has timed out at its deadline of ${deadlineMs} ms`), deadlineMs);
+    this.#endMs = performance.now() + deadlineMs;
     stoppingController().abort();
     await this.#runTogether(this.#stops);
     // `close` fails the calls that still wait. They get half of the remaining time, and their work the other half.
-    await this.#runTogether([{ name: 'the calls that use a lock', run: () => this.#serveCalls(endMs) }]);
+    await this.#runTogether([{ name: 'the calls that use a lock', run: () => this.#serveCalls() }]);
     await this.#runTogether([...this.#locks].map((lock) => ({ name: 'the drain', run: () => drain(lock) })));
     await this.#runTogether(this.#disconnections);
     for (let step = this.#cleanUps.shift(); step !== undefined; step = this.#cleanUps.shift())
       await this.#runTogether([step]);
+    // All work has finished, so a reader that is still behind at the deadline does not make the shutdown a failure.
+    clearTimeout(deadline);
+    const flush = (): Promise<boolean> => settlesWithin(waitUntilWritten(outputStreams()), this.#remainingMs());
+    await this.#runTogether([{ name: 'the reader of the output', run: flush }]);
     // PM2's agent, or any connection that the application has left open, would keep the process alive.
     process.exit();
   }
 
-  async #serveCalls(endMs: number): Promise<void> {
-    await settlesWithin(waitUntilUnused(this.#locks), Math.max(0, endMs - performance.now()) / 2);
+  #remainingMs(): number {
+    return Math.max(0, this.#endMs - performance.now());
+  }
+
+  async #serveCalls(): Promise<void> {
+    await settlesWithin(waitUntilUnused(this.#locks), this.#remainingMs() / 2);
     if (hasWaitingCalls(this.#locks))
       console.error(`The shutdown cancels the calls that still wait for a lock. ${describeLocksInUse(this.#locks)}`);
   }
@@ -125,6 +140,10 @@ export class Shutdown {
     for (const lock of this.#locks) void drain(lock);
     process.exit(1);
   }
+}
+
+function outputStreams(): readonly NodeJS.WriteStream[] {
+  return [process.stdout, process.stderr];
 }
 
 /** The drain never runs out, because `close` would then release the locks of running work. */

@@ -1,12 +1,20 @@
 /** Tells a shutdown which locks the process still holds or awaits. */
 import { statusOf, waitForCalls } from '../../api/addOns';
 import type { Lock } from '../../api/Lock';
-import { quoteKey } from '../../contract/printable';
+import { quoteKeys } from '../../contract/printable';
 import { nextTurn } from '../../runtime/nextTurn';
 import { sleep } from '../../runtime/sleep';
 
 /** The end of the last lease wakes only one sleeper, and that has to be the drain, which anybody may start. */
 const HOLDER_POLL_MS = 20;
+
+/** As many keys as `quoteKeys` names without counting the rest. */
+const SAMPLE_KEY_COUNT = 5;
+
+/** A lease, or the calls that wait for the same keys. */
+interface KeyUser {
+  readonly keys: readonly string[];
+}
 
 /**
  * Resolves when no lock is held or awaited. Work that takes one lock after another has neither while it waits for the
@@ -29,12 +37,29 @@ export function hasWaitingCalls(locks: ReadonlySet<Lock>): boolean {
 /** Returns a sentence such as `Locks held: "a", "b"; awaited: none`. */
 export function describeLocksInUse(locks: ReadonlySet<Lock>): string {
   const statuses = [...locks].map(statusOf);
-  const held = listKeys(statuses.flatMap(({ leases }) => leases));
-  const awaited = listKeys(statuses.flatMap(({ waits }) => waits));
+  const leases = statuses.flatMap((status) => status.leases);
+  const waits = statuses.flatMap((status) => status.waits);
+  const leaseCount = sumOf(statuses.map((status) => status.held));
+  const callCount = sumOf(statuses.map((status) => status.waiters));
+  const listedCallCount = sumOf(waits.map((wait) => wait.waiters));
+  const held = leases.length < leaseCount ? listSomeKeys(leases, `${leaseCount} leases`) : listKeys(leases);
+  const awaited = listedCallCount < callCount ? listSomeKeys(waits, `${callCount} calls`) : listKeys(waits);
   return `Locks held: ${held}; awaited: ${awaited}`;
 }
 
-function listKeys(users: readonly { readonly keys: readonly string[] }[]): string {
-  const keys = new Set(users.flatMap((user) => user.keys));
-  return keys.size === 0 ? 'none' : [...keys].map(quoteKey).join(', ');
+function listKeys(users: readonly KeyUser[]): string {
+  return users.length === 0 ? 'none' : quoteKeys(distinctKeysOf(users));
+}
+
+/** A status lists only its first leases and waits. The number of the other keys is then unknown, unlike their users'. */
+function listSomeKeys(users: readonly KeyUser[], allUsers: string): string {
+  return `${quoteKeys(distinctKeysOf(users).slice(0, SAMPLE_KEY_COUNT))}, among the keys of ${allUsers}`;
+}
+
+function distinctKeysOf(users: readonly KeyUser[]): readonly string[] {
+  return [...new Set(users.flatMap((user) => user.keys))];
+}
+
+function sumOf(counts: readonly number[]): number {
+  return counts.reduce((sum, count) => sum + count, 0);
 }

@@ -256,7 +256,7 @@ describe('A shutdown', function () {
     await until(() => !cleaner.process.child.kill('SIGINT'), 'the process exits', PATIENT_MS);
 
     expect([await holder.process.ended(), await cleaner.process.ended()]).to.deep.equal([1, 1]);
-    expect(holder.process.output).to.include(String.raw`Locks held: "a\n\u001b[2J"`);
+    expect(holder.process.output).to.include(String.raw`Locks held: "a\u000a\u001b[2J"`);
     expect(cleaner.process.output).to.include('while waiting for cleanUp. Locks held: none; awaited: none');
   });
 });

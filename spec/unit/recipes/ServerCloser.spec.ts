@@ -90,12 +90,27 @@ describe('ServerCloser', () => {
     await until(() => accepted.deref()?.bytesRead === 10, 'the start of the request has arrived');
     await closer.finishResponses();
     const response = await send(REQUEST.slice(10));
-    const disconnected = closer.disconnect();
+    const disconnected = closer.disconnect(Infinity);
     expect(await isPending(disconnected)).to.equal(true);
     response.end('late');
     await Promise.all([once(client, 'close'), disconnected]);
 
     expect(received).to.include('late');
+  });
+
+  it('takes no request while the last answers of other connections leave', async () => {
+    const closer = await start();
+    let requests = 0;
+    server.on('request', () => (requests += 1));
+
+    await withFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] }, async () => {
+      const disconnected = closer.disconnect(Infinity);
+      await nextTick();
+      client.end(REQUEST);
+      await Promise.all([once(client, 'close'), disconnected]);
+    });
+
+    expect(requests).to.equal(0);
   });
 
   it('waits for the last of several pipelined responses', async () => {

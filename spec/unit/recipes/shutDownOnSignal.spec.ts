@@ -1,8 +1,10 @@
-/** A valid call installs signal handlers, so those run in processes of their own, in spec/repository/manual. */
+/** A valid call installs signal handlers, so those run in processes of their own, in spec/features/shutdown. */
+import { EventEmitter } from 'node:events';
 import { createServer } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import { expect } from 'chai';
 import { campaign, RedisLock, shutDownOnSignal } from '../../../lib';
+import { Redlock } from '../../../lib/compat/Redlock';
 
 const call = shutDownOnSignal as (...args: readonly unknown[]) => unknown;
 const countHandlers = (): number => process.listenerCount('SIGTERM') + process.listenerCount('SIGINT');
@@ -15,10 +17,17 @@ describe('shutDownOnSignal', () => {
   const mistakes: readonly (readonly [string, readonly unknown[], RegExp])[] = [
     ['no lock', [], /must be a RedisLock/],
     ['the options in place of the lock', [{ stop: [server] }], /must be a RedisLock/],
-    ['a mutex', [lock.mutex('a')], /must be a RedisLock/],
+    ['a mutex', [lock.mutex('a')], /must be a RedisLock$/],
+    ['a string as the lock', ['redis://127.0.0.1'], /must be a RedisLock$/],
+    ['a Redlock', [Object.create(Redlock.prototype)], /must be a RedisLock.*new RedisLock\(\).*function of stop/],
     ['a lock of another version', [{ getStatus() {} }], /another version/],
     ['a number as the options', [lock, 5_000], /as an object.*5000/],
-    ['an array as the options', [lock, [server]], /as an object/],
+    ['an array as the options', [lock, [server]], /as an object.* an array$/],
+    ['a server as the options', [lock, server], /stop: \[server\] }, but got a server$/],
+    ['a Fastify application as the options', [lock, { server, listen() {} }], /but got a server$/],
+    ['a queue worker as the options', [lock, new EventEmitter()], /stop: \[server\] }, but got an EventEmitter$/],
+    ['an array as cleanUp', [lock, { cleanUp: [() => {}] }], /cleanUp .* but is an array$/],
+    ['an array as the deadline', [lock, { deadline: [8_000] }], /deadline .* but is an array$/],
     ['a misspelled option', [lock, { cleanup() {} }], /no option cleanup.*cleanUp/],
     ['an option with a line break', [lock, { 'a\nb': 1 }], /no option a\\u000ab/],
     ['a server outside of an array', [lock, { stop: server }], /stop .* must be an array/],

@@ -1,0 +1,134 @@
+/** What a shutdown does for the process's output if that goes to a pipe. */
+import { once } from 'node:events';
+import { expect } from 'chai';
+import { useRunningServices, type RunningService } from '../../repository/manual/RunningService';
+import { useMasters } from '../../support/locks';
+import { PATIENT_MS, until } from '../../support/until';
+import { stretchTimers } from './stretchTimers';
+
+/** Far more than a pipe holds. */
+const LINES = 3_000;
+const BURST = `for (let line = 0; line < ${LINES}; line += 1) process[STREAM].write('result'.padEnd(999) + '\\n')`;
+
+const closeReader = ({ process }: RunningService, name: 'stdout' | 'stderr'): Promise<unknown> =>
+  once(process.child[name].destroy(), 'close');
+
+describe('The output of a shutdown', function () {
+  this.timeout(300_000);
+  const masters = useMasters(1);
+  const buildWork = useRunningServices(masters);
+  const build = (program: string) =>
+    buildWork({ program: `const { STREAM = 'stdout' } = process.env; ${program}`, calls: 0 });
+
+  /** Stops reading stdout, sends the signal, and waits for the exit, because `close` would wait for the reader. */
+  async function stopUnread({ process: service }: RunningService, signal: NodeJS.Signals): Promise<number | null> {
+    const { child } = service;
+    child.stdout.pause();
+    child.kill(signal);
+    // Only SIGINT is repeated, which interrupts the shutdown once a second has passed.
+    const hasExited = (): boolean => child.exitCode !== null || (signal === 'SIGINT' && !child.kill(signal));
+    await until(hasExited, 'the process exits', PATIENT_MS);
+    child.stdout.resume();
+    await service.ended();
+    return child.exitCode;
+  }
+
+  for (const STREAM of ['stdout', 'stderr'] as const) {
+    it(`does not end the work if the reader of ${STREAM} has gone`, async () => {
+      const service = await build(`
+        const stopping = shutDownOnSignal(lock);
+        await lock.mutex(KEY).acquire().then((lease) => void once(stopping, 'abort').then(async () => {
+          for (let row = 0; row < 3; row += 1) await sleep(10, process[STREAM].write('row\\n'));
+          await lease.release();
+        }));`)({ STREAM });
+      await closeReader(service, STREAM);
+      service.process.child.kill('SIGINT');
+
+      expect(await service.outcome(), service.process.output).to.deep.equal([0, false]);
+    });
+
+    it(`reaches the reader of ${STREAM} in full after a burst`, async () => {
+      const start = build(`shutDownOnSignal(lock, { cleanUp() { ${stretchTimers(1_000)} ${BURST} } });`);
+      const service = await start({ STREAM });
+      await service.signal();
+
+      expect([await service.process.ended(), service.process.count('result')]).to.deep.equal([0, LINES]);
+    });
+  }
+
+  describe('if a write fails before the event loop has read any signal,', () => {
+    const buildWriter = (write: string) =>
+      build(`
+        shutDownOnSignal(lock);
+        await lock.mutex(KEY).acquire().then((lease) => void finished.then(async () => {
+          if (process.env.IS_SIGNALLED) process.kill(process.pid, 'SIGINT');
+          ${write};
+          await sleep(100);
+          await lease.release();
+          console.error('released');
+        }));`);
+
+    async function write(service: RunningService): Promise<RunningService> {
+      await closeReader(service, 'stdout');
+      service.finishWork();
+      return service;
+    }
+
+    it('does not end the work if the signal has been sent, and otherwise ends the process as usual', async () => {
+      const start = buildWriter("process.stdout.write('row'); if (!process.env.IS_SIGNALLED) await sleep(600_000)");
+      const [signalled, other] = await Promise.all([start({ IS_SIGNALLED: 'yes' }).then(write), start().then(write)]);
+
+      expect(await signalled.outcome(), signalled.process.output).to.deep.equal([0, false]);
+      expect(await other.outcome()).to.deep.equal([1, true]);
+      expect(other.process.output).to.include('EPIPE');
+    });
+
+    it('leaves the error to the console or the application if they handle it', async () => {
+      for (const code of ["console.log('row')", "process.stdout.once('error', () => {}).write('row')"]) {
+        const service = await buildWriter(code)().then(write);
+
+        await service.process.printed('released');
+        expect(service.process.output).not.to.include('EPIPE');
+      }
+    });
+  });
+
+  describe('if its reader has stalled,', () => {
+    const buildBurst = (more = '') => build(`shutDownOnSignal(lock, { cleanUp() { ${more} ${BURST} } });`);
+
+    it('is given up long before the deadline', async () => {
+      expect(await stopUnread(await buildBurst()(), 'SIGTERM')).to.equal(0);
+    });
+
+    it('is given up at the deadline, which is then no failure', async () => {
+      // The deadline's timer is due only after cleanUp, so that a stall cannot let it pass earlier.
+      const start = build(`
+        const { setTimeout: startTimer } = globalThis;
+        let deadline;
+        globalThis.setTimeout = (run, ms) => {
+          if (ms !== 900) return startTimer(run, ms);
+          return (deadline = startTimer(() => hasCleanedUp ? run() : deadline.refresh(), 1));
+        };
+        let hasCleanedUp = false;
+        shutDownOnSignal(lock, { cleanUp() { hasCleanedUp = true; ${stretchTimers(1_000)} ${BURST} } });`);
+      const service = await start({ DEADLINE: '900' });
+
+      expect(await stopUnread(service, 'SIGTERM')).to.equal(0);
+    });
+
+    it('is given up at a later Ctrl+C', async () => {
+      const service = await buildBurst(stretchTimers(1_000))();
+
+      expect(await stopUnread(service, 'SIGINT')).to.equal(1);
+      expect(service.process.output).to.include('was interrupted while waiting for the reader of the output.');
+    });
+  });
+
+  it("gives the application's timers no turn after cleanUp if everything has been written", async () => {
+    const service = await build(`
+      shutDownOnSignal(lock, { cleanUp: () => void setImmediate(() => console.log('too late')) });`)();
+    await service.signal();
+
+    expect([await service.process.ended(), service.process.count('too late')]).to.deep.equal([0, 0]);
+  });
+});
