@@ -37,6 +37,7 @@ export class Programs {
     const paths = {
       [PACKAGE]: [join(ROOT, 'lib', 'index.ts')],
       [`${PACKAGE}/opentelemetry`]: [join(ROOT, 'lib', 'opentelemetry.ts')],
+      [`${PACKAGE}/redlock`]: [join(ROOT, 'lib', 'redlock.ts')],
       redlock: [join(ROOT, 'node_modules', 'redlock', 'dist', 'index')],
     };
     const compilerOptions = { paths, types: ['node'], typeRoots: [join(ROOT, 'node_modules', '@types')] };

@@ -6,7 +6,7 @@ import { until } from '../../support/until';
 import { blockWith } from './fragments';
 import { bodyOf, EARLY_DRAIN, SHORT_DEADLINE, useRunningServices } from './RunningService';
 import { callFor, PAGE, REMEDIES } from './shutdownPage';
-import { serverWith } from './shutdownWork';
+import { LOCK_OPTIONS, serverWith } from './shutdownWork';
 
 const WEBSOCKET_HANDSHAKE = [
   'GET /live HTTP/1.1',
@@ -83,6 +83,27 @@ describe('Work that does not end by itself:', function () {
 
     expect(await service.outcome(), service.process.output).to.deep.equal([0, false]);
     await until(() => received.includes('xxxx'), 'the answer arrives');
+  });
+
+  itOfRow('A Socket.IO client', 'lasts until the deadline, unless Socket.IO is attached after the call', async () => {
+    const start = build(`
+      import { Server } from 'socket.io';
+      ${serverWith('')}
+      const io = new Server({ serveClient: false, pingInterval: 700_000 });
+      if (!REMEDY) io.attach(server);
+      ${callFor('node:http')}
+      if (REMEDY) io.attach(server);
+      server.on('request', ({ url }) => url.includes('sid=') && console.log('polling'));`);
+    const [plain, remedied] = await Promise.all([start(SHORT_DEADLINE), start(WITH_REMEDY)]);
+    for (const service of [plain, remedied]) {
+      const url = `http://127.0.0.1:${service.port}/socket.io/?EIO=4&transport=polling`;
+      const [, session] = /"sid":"(.*?)"/.exec(await (await fetch(url)).text()) ?? [];
+      void fetch(`${url}&sid=${session}`).catch(() => {});
+      await service.process.printed('polling');
+      await service.signal();
+    }
+
+    expect([await plain.process.ended(), await remedied.process.ended()]).to.deep.equal([1, 0]);
   });
 
   itOfRow('A call that can wait for long', 'is cancelled with a message, or at once by the signal', async (remedy) => {
@@ -199,6 +220,75 @@ describe('Work that does not end by itself:', function () {
     expect([accepted.statusCode, refused.statusCode]).to.deep.equal([202, 503]);
     expect(await service.outcome(), service.process.output).to.deep.equal([0, false]);
     expect(service.process.count('done with the lock')).to.equal(1);
+  });
+
+  itOfRow('Work under the drop-in', 'is waited for only in stop', async () => {
+    const start = build(`
+      import { Redis } from 'ioredis';
+      import Redlock from 'pip-services4-redlock-node/redlock';
+      const redlock = new Redlock([new Redis(Number(REDIS_PORT), '127.0.0.1')], { options: ${LOCK_OPTIONS} });
+      const running = redlock.using([KEY], 600_000, () => (console.log('working'), finished.then(() => sleep(100))));
+      shutDownOnSignal(new RedisLock(), { stop: [() => REMEDY && running], cleanUp: () => REMEDY && redlock.quit() });`);
+    const [plain, remedied] = await Promise.all([start(), start(WITH_REMEDY)]);
+    for (const service of [plain, remedied]) {
+      await service.process.printed('working');
+      await service.signal();
+    }
+    remedied.finishWork();
+
+    expect(await plain.outcome(), plain.process.output).to.deep.equal([0, true]);
+    expect(await remedied.outcome(), remedied.process.output).to.deep.equal([0, false]);
+  });
+
+  itOfRow('A script', 'exits with 0 halfway, unless it sets its exit code', async (remedy) => {
+    const start = build(`
+      let hasFinished = false;
+      shutDownOnSignal(lock, { cleanUp() { if (REMEDY && !hasFinished) ${remedy}; } });
+      void charge().then(() => sleep(600_000)).then(() => (hasFinished = true));`);
+    const [plain, remedied] = await Promise.all([start({}, 1), start(WITH_REMEDY, 1)]);
+    for (const service of [plain, remedied]) {
+      await service.signal();
+      service.finishWork();
+    }
+
+    expect(await plain.outcome()).to.deep.equal([0, false]);
+    expect(await remedied.outcome()).to.deep.equal([1, false]);
+  });
+
+  itOfRow('Telemetry', 'loses its last batch, unless cleanUp flushes it', async (remedy) => {
+    const start = build(`
+      import { BasicTracerProvider, BatchSpanProcessor } from '@opentelemetry/sdk-trace-base';
+      const exporter = {
+        export: ([{ name }], done) => setTimeout(() => (console.log('exported', name), done({ code: 0 })), 100),
+        shutdown: async () => {},
+      };
+      const spanProcessors = [new BatchSpanProcessor(exporter, { scheduledDelayMillis: 600_000 })];
+      const provider = new BasicTracerProvider({ spanProcessors });
+      provider.getTracer('shop').startSpan('payment').end();
+      shutDownOnSignal(lock, REMEDY ? { ${remedy} } : {});`);
+    const services = await Promise.all([start(), start(WITH_REMEDY)]);
+    await Promise.all(services.map((service) => service.signal()));
+
+    expect(await Promise.all(services.map(({ process }) => process.ended()))).to.deep.equal([0, 0]);
+    expect(services.map(({ process }) => process.count('exported payment'))).to.deep.equal([0, 1]);
+  });
+
+  // This package does not depend on Pip.Services. Like its queues, the stand-in does not wait for a job in `endListen`.
+  it("a Pip.Services listener completes its message only if stop awaits the listener's jobs", async () => {
+    const start = build(`
+      ${blockWith('docs/pip-services.md', 'class Payments').text}
+      const queue = { endListen() {}, complete: () => sleep(REMEDY ? 500 : 600_000).then(() => console.log('completed')) };
+      const payments = Object.assign(new Payments(), { queue, pay: charge });
+      void payments.receiveMessage({}, queue);
+      shutDownOnSignal(lock, { stop: [() => (REMEDY ? payments.stop(null) : queue.endListen(null))] });`);
+    const services = await Promise.all([start({}, 1), start(WITH_REMEDY, 1)]);
+    for (const service of services) {
+      await service.signal();
+      service.finishWork();
+      expect(await service.outcome(), service.process.output).to.deep.equal([0, false]);
+    }
+
+    expect(services.map(({ process }) => process.count('completed'))).to.deep.equal([0, 1]);
   });
 
   itOfRow('A worker thread', 'is warned, and finishes if stop tells it to drain', async () => {

@@ -3,12 +3,16 @@ import { expect } from 'chai';
 import { useMasters } from '../../support/locks';
 import { startServers } from '../../support/masters';
 import { limitToBeat, until } from '../../support/until';
+import { Programs } from './programs';
 import { bodyOf, SHORT_DEADLINE, useRunningServices, type RunningService, type Start } from './RunningService';
-import { OPTIONS } from './shutdownPage';
+import { callFor, OPTIONS, PAGE } from './shutdownPage';
 import { ENDLESS_WORK, KEEP_ALIVE_MS, WORK, type Work } from './shutdownWork';
 
 /** More than the kernel's buffers hold, so that the service is still sending after it has ended the response. */
 const LARGE_SIZE = 12_000_000;
+
+/** These frameworks are too large to install for a spec. Their rows pass a plain server of `node:http`. */
+const NOT_INSTALLED = ['Next.js', 'Apollo Server'];
 
 const SERVICES = Object.entries({ ...WORK, ...ENDLESS_WORK });
 
@@ -99,7 +103,23 @@ describe('shutDownOnSignal', function () {
   }
 
   it('has a program here for each row of its table', () => {
-    expect([...OPTIONS.keys()]).to.deep.equal(Object.keys(WORK));
+    expect([...OPTIONS.keys()]).to.have.members([...Object.keys(WORK), ...NOT_INSTALLED]);
+  });
+
+  it("compiles with Hono's server and the cast of its row, but not with an HTTP/2 server", () => {
+    const text = `import { serve } from '@hono/node-server'; import type { Server } from 'node:http';
+      import { createServer } from 'node:http2';
+      import { RedisLock, shutDownOnSignal } from 'pip-services4-redlock-node';
+      const [lock, server] = [new RedisLock(), serve({ fetch: () => new Response() })];
+      ${callFor('Hono')}
+      // @ts-expect-error The shutdown cannot close such a server.
+      shutDownOnSignal(lock, { stop: [createServer()] });`;
+    const programs = new Programs();
+    try {
+      expect(programs.check([{ file: PAGE, language: 'ts', line: 1, text }])).to.deep.equal([]);
+    } finally {
+      programs.remove();
+    }
   });
 
   for (const [name, work] of SERVICES) {

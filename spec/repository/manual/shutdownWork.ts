@@ -132,6 +132,19 @@ export const WORK: Readonly<Record<string, Work>> = {
     calls: 3,
     protocol: 'http',
   },
+  Hono: {
+    program: `
+      import { serve } from '@hono/node-server';
+      import { Hono } from 'hono';
+      const app = new Hono().get('/pay', async (c) => c.text(await charge(), 200, { Connection: 'keep-alive' }));
+      const server = serve({ fetch: app.fetch, port: 0, hostname: ${HOST} });
+      server.keepAliveTimeout = ${KEEP_ALIVE_MS};
+      ${callFor('Hono')}
+      await once(server, 'listening');
+      port = server.address().port;`,
+    calls: 3,
+    protocol: 'http',
+  },
   'node:http2': {
     program: `
       import { createServer } from 'node:http2';
