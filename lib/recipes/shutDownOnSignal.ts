@@ -110,7 +110,7 @@ function isServerOrFunction(entry: unknown): boolean {
   return typeof server?.closeAllConnections === 'function' && typeof server.prependListener === 'function';
 }
 
-/** If a server or a queue worker is passed as the options, the name is one of its fields, which the user never wrote. */
+/** If a server or a queue worker is passed as the options, the name is that of a field which the user never wrote. */
 function unknownShutdownOptionError(options: object, name: string): Error {
   if ('listen' in options) return notOptionsError('a server');
   if ('emit' in options) return notOptionsError('an EventEmitter');

@@ -51,7 +51,7 @@ function listKeys(users: readonly KeyUser[]): string {
   return users.length === 0 ? 'none' : quoteKeys(distinctKeysOf(users));
 }
 
-/** A status lists only its first leases and waits. The number of the other keys is then unknown, unlike their users'. */
+/** A status lists only its first leases and waits. Beyond those, it counts the leases and calls, but not their keys. */
 function listSomeKeys(users: readonly KeyUser[], allUsers: string): string {
   return `${quoteKeys(distinctKeysOf(users).slice(0, SAMPLE_KEY_COUNT))}, among the keys of ${allUsers}`;
 }

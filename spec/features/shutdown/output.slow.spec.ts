@@ -8,7 +8,8 @@ import { stretchTimers } from './stretchTimers';
 
 /** Far more than a pipe holds. */
 const LINES = 3_000;
-const BURST = `for (let line = 0; line < ${LINES}; line += 1) process[STREAM].write('result'.padEnd(999) + '\\n')`;
+const BURST = `for (let line = 0; line < ${LINES}; line += 1) process[STREAM].write('result'.padEnd(999) + '\\n');
+  console.error('written');`;
 
 const closeReader = ({ process }: RunningService, name: 'stdout' | 'stderr'): Promise<unknown> =>
   once(process.child[name].destroy(), 'close');
@@ -25,6 +26,7 @@ describe('The output of a shutdown', function () {
     const { child } = service;
     child.stdout.pause();
     child.kill(signal);
+    await service.printed('written');
     // Only SIGINT is repeated, which interrupts the shutdown once a second has passed.
     const hasExited = (): boolean => child.exitCode !== null || (signal === 'SIGINT' && !child.kill(signal));
     await until(hasExited, 'the process exits', PATIENT_MS);
