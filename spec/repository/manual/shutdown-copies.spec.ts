@@ -20,7 +20,8 @@ const numbersIn = (text: string, pattern: RegExp): readonly number[] =>
 
 describe('The programs of the manual', () => {
   it('install no signal handler of their own', () => {
-    const handler = /\.(?:on|once|addListener)\(['"]SIG|['"]SIGTERM['"]|\.enableShutdownHooks\(/;
+    // Emitting the event starts the library's own handler.
+    const handler = /\.(?:on|once|addListener)\(['"]SIG|(?<!process\.emit\()['"]SIGTERM['"]|\.enableShutdownHooks\(/;
 
     expect(programs.filter(({ text }) => handler.test(text)).map(({ file }) => file)).to.deep.equal([]);
   });
