@@ -39,6 +39,12 @@ describe('A URI in the form of another client', () => {
     });
   }
 
+  for (const uri of ['redis-cluster:6379', 'redis-sentinel:6379']) {
+    it(`is not assumed for the host name in ${uri}`, async () => {
+      expect(await configMessageOf(() => parseConfig({ connection: { uri } }))).to.include(`such as ${SERVER}`);
+    });
+  }
+
   for (const scheme of ['redis', 'valkeys', 'rediss-cluster', 'redis+sentinel', 'unix']) {
     it(`is not assumed for ${scheme}:// with a password that needs encoding`, async () => {
       expect(await configMessageOf(() => parseConfig(`${scheme}://:#hunter2@a`))).to.include('%23');
