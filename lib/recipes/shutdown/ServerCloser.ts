@@ -21,6 +21,8 @@ const ANSWER_MS = 250;
 /** The methods of a response through which all changes of its headers pass, including those of `writeHead`. */
 const HEADER_METHODS = ['setHeader', 'appendHeader', 'removeHeader'] as const;
 
+type HeaderMethod = (this: ServerResponse, ...args: unknown[]) => ServerResponse;
+
 export class ServerCloser {
   #isClosing = false;
   #hasKeptIdleSockets = false;
@@ -60,22 +62,29 @@ export class ServerCloser {
     if (this.#hasKeptIdleSockets) this.server.closeIdleConnections();
   }
 
+  /** Waits for the answers that holders have just sent on WebSockets. */
+  async waitForAnswers(): Promise<void> {
+    await settlesWithin(this.#openSockets.waitUntilIdle(), ANSWER_MS);
+    await waitUntilWritten([...this.#sockets]);
+  }
+
+  /**
+   * Finishes the requests that have arrived late, and ignores all further input. The lock has closed, so the work of a
+   * further message would fail, and an unhandled rejection would skip `cleanUp`. Pausing a socket is not enough, because
+   * a WebSocket library reads what is left in it when it closes.
+   */
+  async discardInput(): Promise<void> {
+    await this.#busySockets.waitUntilIdle();
+    // The new listener also takes the socket away from the HTTP parser, which otherwise reads it directly.
+    for (const socket of this.#sockets) socket.removeAllListeners('data').on('data', () => {});
+  }
+
   /**
    * Closes the remaining connections. A WebSocket has stayed open for the answers of the holders, but would now block
    * the `close` of a framework.
-   *
-   * @param limitMs how long the last of those answers may delay this
    */
-  async disconnect(limitMs: number): Promise<void> {
-    await this.#busySockets.waitUntilIdle();
-    this.#sockets.forEach(discardInput);
-    await settlesWithin(this.#waitForAnswers(), limitMs);
+  disconnect(): void {
     for (const socket of this.#sockets) socket.destroy();
-  }
-
-  async #waitForAnswers(): Promise<void> {
-    await settlesWithin(this.#openSockets.waitUntilIdle(), ANSWER_MS);
-    await waitUntilWritten([...this.#sockets]);
   }
 
   /**
@@ -124,17 +133,12 @@ function endKeepAlive(response: ServerResponse): void {
   if (response.headersSent) return;
   response.setHeader('connection', 'close');
   for (const method of HEADER_METHODS) {
-    const change = response[method].bind(response) as (...args: unknown[]) => ServerResponse;
-    response[method] = (name: string, ...rest: unknown[]): ServerResponse =>
-      /^connection$/i.test(name) ? response : change(name, ...rest);
+    const ownMethod = Object.getOwnPropertyDescriptor(response, method)?.value as HeaderMethod | undefined;
+    response[method] = (name: string, ...rest: unknown[]): ServerResponse => {
+      if (/^connection$/i.test(name)) return response;
+      // Express replaces the prototype after this, with one on which the application may have overridden the method.
+      const prototype = Object.getPrototypeOf(response) as Record<typeof method, HeaderMethod>;
+      return (ownMethod ?? prototype[method]).call(response, name, ...rest);
+    };
   }
-}
-
-/**
- * The lock has closed, so the work of a further message would fail, and an unhandled rejection would skip `cleanUp`.
- * Pausing the socket is not enough, because a WebSocket library reads what is left in it when it closes.
- */
-function discardInput(socket: Socket): void {
-  // The new listener also takes the socket away from the HTTP parser, which otherwise reads it directly.
-  socket.removeAllListeners('data').on('data', () => {});
 }

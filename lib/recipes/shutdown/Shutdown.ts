@@ -6,12 +6,11 @@ import type { Lock } from '../../api/Lock';
 import { InFlight } from '../../runtime/InFlight';
 import { settlesWithin } from '../../runtime/sleep';
 import { MAX_TIMER_MS, stallSafeTimer } from '../../runtime/Timer';
-import { ignoreErrorsOnceStopping } from './ignoreErrorsOnceStopping';
-import { describeLocksInUse, hasWaitingCalls, waitUntilUnused } from './locksInUse';
+import { areInUse, describeLocksInUse, hasWaitingCalls, waitUntilUnused } from './locksInUse';
+import { flushOutput, tolerateMissingReaders } from './output';
 import { ServerCloser } from './ServerCloser';
 import { stopClusterWorkers } from './stopClusterWorkers';
 import { stoppingController } from './stoppingController';
-import { waitUntilWritten } from './waitUntilWritten';
 
 /** Kubernetes and ECS kill a process 30 s after SIGTERM. */
 const DEFAULT_DEADLINE_MS = 25_000;
@@ -33,7 +32,7 @@ export class Shutdown {
   #endMs = Infinity;
   readonly #locks = new Set<Lock>();
   readonly #stops: Step[] = [{ name: 'the workers of the cluster', run: stopClusterWorkers }];
-  readonly #disconnections: Step[] = [];
+  readonly #servers: { readonly name: string; readonly closer: ServerCloser }[] = [];
   readonly #cleanUps: Step[] = [];
   readonly #runningSteps = new Set<Step>();
   readonly #inFlight = new InFlight();
@@ -43,7 +42,6 @@ export class Shutdown {
       process.emitWarning('shutDownOnSignal() has no effect in a worker thread, which gets no signals');
     // Each open stream of the application may listen to the signal, which is no leak.
     setMaxListeners(Infinity, stoppingController().signal);
-    for (const stream of outputStreams()) ignoreErrorsOnceStopping(stream, stoppingController().signal);
     process.on('SIGTERM', () => this.#begin());
     process.on('SIGINT', () => (this.#state === 'interruptible' ? this.#giveUp('was interrupted') : this.#begin()));
   }
@@ -61,8 +59,7 @@ export class Shutdown {
   addServer(name: string, server: Server): void {
     const closer = new ServerCloser(server);
     this.addStop(name, () => closer.finishResponses());
-    // The last answers get half of the remaining time, and `cleanUp` the other half.
-    this.#disconnections.push({ name, run: () => closer.disconnect(this.#remainingMs() / 2) });
+    this.#servers.push({ name, closer });
   }
 
   /** What was created later may depend on what was created earlier, so it is closed first. */
@@ -81,18 +78,27 @@ export class Shutdown {
   async #shutDown(deadlineMs: number): Promise<void> {
     const deadline = setTimeout(() => this.#giveUp(`has timed out at its deadline of ${deadlineMs} ms`), deadlineMs);
     this.#endMs = performance.now() + deadlineMs;
+    tolerateMissingReaders();
+    let hasHadWork = areInUse(this.#locks);
     stoppingController().abort();
     await this.#runTogether(this.#stops);
+    hasHadWork ||= areInUse(this.#locks);
     // `close` fails the calls that still wait. They get half of the remaining time, and their work the other half.
     await this.#runTogether([{ name: 'the calls that use a lock', run: () => this.#serveCalls() }]);
+    // If possible, the answers of that work leave while the lock is open, because a WebSocket's timers may still use it.
+    if (hasHadWork && !areInUse(this.#locks)) await this.#runOnServers((closer) => this.#waitForAnswers(closer));
+    const hasLateWork = areInUse(this.#locks);
     await this.#runTogether([...this.#locks].map((lock) => ({ name: 'the drain', run: () => drain(lock) })));
-    await this.#runTogether(this.#disconnections);
+    await this.#runOnServers(async (closer) => {
+      await closer.discardInput();
+      if (hasLateWork) await this.#waitForAnswers(closer);
+      closer.disconnect();
+    });
     for (let step = this.#cleanUps.shift(); step !== undefined; step = this.#cleanUps.shift())
       await this.#runTogether([step]);
     // All work has finished, so a reader that is still behind at the deadline does not make the shutdown a failure.
     clearTimeout(deadline);
-    const flush = (): Promise<boolean> => settlesWithin(waitUntilWritten(outputStreams()), this.#remainingMs());
-    await this.#runTogether([{ name: 'the reader of the output', run: flush }]);
+    await this.#runTogether([{ name: 'the reader of the output', run: () => flushOutput(this.#remainingMs()) }]);
     // PM2's agent, or any connection that the application has left open, would keep the process alive.
     process.exit();
   }
@@ -105,6 +111,15 @@ export class Shutdown {
     await settlesWithin(waitUntilUnused(this.#locks), this.#remainingMs() / 2);
     if (hasWaitingCalls(this.#locks))
       console.error(`The shutdown cancels the calls that still wait for a lock. ${describeLocksInUse(this.#locks)}`);
+  }
+
+  /** The last answers get half of the remaining time, and `cleanUp` the other half. */
+  #waitForAnswers(closer: ServerCloser): Promise<boolean> {
+    return settlesWithin(closer.waitForAnswers(), this.#remainingMs() / 2);
+  }
+
+  #runOnServers(run: (closer: ServerCloser) => Promise<unknown>): Promise<void> {
+    return this.#runTogether(this.#servers.map(({ name, closer }) => ({ name, run: () => run(closer) })));
   }
 
   /** Also waits for the entries of `stop` that are added meanwhile. */
@@ -140,10 +155,6 @@ export class Shutdown {
     for (const lock of this.#locks) void drain(lock);
     process.exit(1);
   }
-}
-
-function outputStreams(): readonly NodeJS.WriteStream[] {
-  return [process.stdout, process.stderr];
 }
 
 /** The drain never runs out, because `close` would then release the locks of running work. */

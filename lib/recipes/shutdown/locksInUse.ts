@@ -21,13 +21,16 @@ interface KeyUser {
  * reply to a release. So the locks must be unused both before such replies and after their callers have continued.
  */
 export async function waitUntilUnused(locks: ReadonlySet<Lock>): Promise<void> {
-  const isUnused = (): boolean => [...locks].map(statusOf).every(({ held, waiters }) => held + waiters === 0);
   for (;;) {
-    const wasUnused = isUnused();
+    const wasUnused = !areInUse(locks);
     await Promise.all([...locks].map(waitForCalls));
     await (wasUnused ? nextTurn() : sleep(HOLDER_POLL_MS));
-    if (wasUnused && isUnused()) return;
+    if (wasUnused && !areInUse(locks)) return;
   }
+}
+
+export function areInUse(locks: ReadonlySet<Lock>): boolean {
+  return [...locks].map(statusOf).some(({ held, waiters }) => held + waiters > 0);
 }
 
 export function hasWaitingCalls(locks: ReadonlySet<Lock>): boolean {

@@ -1,22 +1,34 @@
+/**
+ * What a shutdown does for stdout and stderr. Nothing here may run before the signal: the first use of `process.stdout`
+ * makes a pipe non-blocking, and `writeSync` would then write only a part of a large text.
+ */
 import { errorMonitor } from 'node:events';
-import type { Writable } from 'node:stream';
-import { stallSafeTimer } from '../../runtime/Timer';
+import { settlesWithin } from '../../runtime/sleep';
+import { waitUntilWritten } from './waitUntilWritten';
+
+/** The errors of a write to a pipe or a socket whose reader has gone. */
+const READER_IS_GONE: ReadonlySet<unknown> = new Set(['EPIPE', 'ECONNRESET']);
+
+const ignore = (): void => {};
 
 /**
- * Keeps a failed write to stdout or stderr from ending the process during the shutdown. Ctrl+C also ends the reader of
- * a pipe, such as `tee`, so the next log line would cut all work off with EPIPE.
- *
- * Without a shutdown, an unhandled error still ends the process, as `node script | head` expects.
+ * Ctrl+C also ends the reader of a pipe, such as `tee`, so the next log line would cut all work off with EPIPE. Any other
+ * error, such as a full disk, keeps its usual effect, or work whose output is lost would seem to have succeeded.
  */
-export function ignoreErrorsOnceStopping(stream: Writable, stopping: AbortSignal): void {
-  // A busy process can fail to write before its event loop has read the signal, so the decision has to wait for that.
-  function throwUnlessStopping(error: Error): void {
-    stallSafeTimer(0, () => {
-      if (!stopping.aborted) throw error;
+export function tolerateMissingReaders(): void {
+  for (const stream of [process.stdout, process.stderr]) {
+    stream.on(errorMonitor, ({ code }: NodeJS.ErrnoException) => {
+      if (READER_IS_GONE.has(code)) stream.once('error', ignore);
     });
   }
-  // The console handles some of its own errors, but only if the stream has no listener of `error`.
-  stream.on(errorMonitor, () => {
-    if (stream.listenerCount('error') === 0) stream.once('error', throwUnlessStopping);
-  });
+}
+
+/**
+ * Gives the readers time to take the remaining output. The application's timers keep running meanwhile, and may fail on
+ * what `cleanUp` has closed. That must not turn a finished shutdown into a failure.
+ */
+export async function flushOutput(limitMs: number): Promise<void> {
+  process.on('uncaughtException', ignore);
+  await settlesWithin(waitUntilWritten([process.stdout, process.stderr]), limitMs);
+  process.off('uncaughtException', ignore);
 }

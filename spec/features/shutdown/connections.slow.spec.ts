@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import type { EventEmitter } from 'node:stream';
 import { expect } from 'chai';
-import { bodyOf, useRunningServices, type RunningService } from '../../repository/manual/RunningService';
+import { bodyOf, EARLY_DRAIN, useRunningServices, type RunningService } from '../../repository/manual/RunningService';
 import { serverWith } from '../../repository/manual/shutdownWork';
 import { certificatePath } from '../../support/certificatePath';
 import { useMasters } from '../../support/locks';
@@ -64,6 +64,25 @@ describe('During a shutdown,', function () {
     });
   }
 
+  it('a response keeps an override of setHeader on a prototype that it gets later, as in Express', async () => {
+    const service = await build(`
+      ${serverWith(`
+        await charge();
+        const base = Object.getPrototypeOf(response);
+        Object.setPrototypeOf(response, {
+          __proto__: base,
+          setHeader(name, value) { return base.setHeader.call(this, name, value + ' overridden'); },
+        });
+        response.setHeader('x-mark', 'a').end();`)}
+      shutDownOnSignal(lock, { stop: [server] });`)();
+    const response = service.request();
+    await service.process.printed('working');
+    await service.signal();
+    service.finishWork();
+
+    expect((await response).headers).to.include({ connection: 'close', 'x-mark': 'a overridden' });
+  });
+
   /** Starts a service that answers each message with its work, and a client whose message it is working on. */
   async function startWebSocket(scheme: 'ws' | 'wss', more: string, variables: NodeJS.ProcessEnv = {}) {
     const service: RunningService = await build(`
@@ -97,31 +116,100 @@ describe('During a shutdown,', function () {
 
   const REPORT_RESPONSES = `
     const { closeIdleConnections } = server;
-    server.closeIdleConnections = () => (closeIdleConnections.call(server), console.log('responses finished'));`;
+    const responsesFinished = new Promise((resolve) => {
+      server.closeIdleConnections = () => (closeIdleConnections.call(server), console.log('responses finished'), resolve());
+    });`;
 
-  const REPORT_CLOSED_LOCK = `
+  /** With `EARLY_DRAIN`, the deadline is near once the lock has closed, so this sets the clock back. */
+  const REPORT_DRAIN = `
     const { close } = lock;
-    lock.close = (...args) => close.apply(lock, args).then(() => console.log('lock closed'));`;
+    const now = performance.now.bind(performance);
+    lock.close = async (...args) => {
+      console.log('draining');
+      await close.apply(lock, args);
+      if (process.env.IS_PATIENT) performance.now = () => now() - 600_000;
+      console.log('lock closed');
+    };`;
 
-  it("the last holder's answer arrives on a compressed WebSocket", async () => {
-    // The compression ends only after the lock has closed, however slow the machine is.
-    const { service, client, answer } = await startWebSocket(
+  /** Signals the service, and lets its work end during the drain. */
+  async function finishInDrain(service: RunningService): Promise<void> {
+    await service.signal();
+    await service.process.printed('draining');
+    service.finishWork();
+  }
+
+  /** The compression ends only once the shutdown waits for it, however slow the machine is. */
+  const SLOW_COMPRESSION = `
+    const { DeflateRaw } = await import('node:zlib');
+    const { flush } = DeflateRaw.prototype;
+    const awaited = Promise.all([finished, responsesFinished]).then(() => new Promise((resolve) => {
+      const { setTimeout: start } = globalThis;
+      globalThis.setTimeout = (run, ms) => (ms === 250 && resolve(), start(run, ms === 250 ? 600_000 : ms));
+    }));
+    DeflateRaw.prototype.flush = function (...args) { awaited.then(() => flush.apply(this, args)); };`;
+
+  for (const [when, finish, variables, closeCount] of [
+    ['before the lock closes', finishLast, {}, 0],
+    ['after the drain', finishInDrain, EARLY_DRAIN, 1],
+  ] as const) {
+    it(`the last holder's answer arrives on a compressed WebSocket ${when}`, async () => {
+      const { service, client, answer } = await startWebSocket(
+        'ws',
+        `${REPORT_RESPONSES} ${REPORT_DRAIN} ${SLOW_COMPRESSION}
+        awaited.then(() => console.log('waiting for the answer'));`,
+        { IS_COMPRESSED: 'yes', RESULT_SIZE: '200000', ...variables },
+      );
+      await finish(service);
+
+      expect(await answer).to.equal(200_000);
+      await service.process.printed('waiting for the answer');
+      expect(service.process.count('lock closed')).to.equal(closeCount);
+      client.terminate();
+      expect(await service.outcome(), service.process.output).to.deep.equal([0, false]);
+    });
+  }
+
+  const REPORT_WAIT = `
+    responsesFinished.then(() => {
+      const { setTimeout: start } = globalThis;
+      globalThis.setTimeout = (run, ms) => (ms === 250 && console.log('waiting for answers'), start(run, ms));
+    });`;
+
+  it('answers are waited for if the work has ended in the first step', async () => {
+    const { service } = await startWebSocket(
       'ws',
-      `${REPORT_RESPONSES}
-      const { DeflateRaw } = await import('node:zlib');
-      const { flush } = DeflateRaw.prototype;
-      const { close } = lock;
-      const closed = new Promise((resolve) => (lock.close = (...args) => close.apply(lock, args).then(resolve)));
-      DeflateRaw.prototype.flush = function (...args) { closed.then(() => flush.apply(this, args)); };
-      finished.then(() => ${stretchTimers(250)});`,
-      { IS_COMPRESSED: 'yes', RESULT_SIZE: '200000' },
+      `${REPORT_RESPONSES} ${REPORT_WAIT}
+      const isDone = async () => { do await sleep(10); while (lock.getStatus().held > 0); };
+      shutDownOnSignal(lock, { stop: [isDone] });`,
     );
     await finishLast(service);
 
-    expect(await answer).to.equal(200_000);
-    client.terminate();
-    expect(await service.outcome(), service.process.output).to.deep.equal([0, false]);
+    expect([await service.process.ended(), service.process.count('waiting for answers')]).to.deep.equal([0, 1]);
   });
+
+  for (const [title, hasWork] of [
+    ['answers are waited for if the work has begun in the first step', true],
+    ['an idle service does not wait for answers, although a WebSocket is open', false],
+  ] as const) {
+    it(title, async () => {
+      const { service, answer } = await startWebSocket(
+        'ws',
+        `${REPORT_RESPONSES} ${REPORT_WAIT}
+        async function startWork() {
+          const lease = await lock.mutex(KEY).acquire();
+          await responsesFinished;
+          setImmediate(() => lease.release());
+        }
+        if (${hasWork}) shutDownOnSignal(lock, { stop: [startWork] });`,
+      );
+      service.finishWork();
+      await answer;
+      await service.signal();
+
+      expect(await service.process.ended()).to.equal(0);
+      expect(service.process.count('waiting for answers') > 0).to.equal(hasWork);
+    });
+  }
 
   for (const scheme of ['ws', 'wss'] as const) {
     it(`a large answer arrives over ${scheme} although its client is slow to read it`, async () => {
@@ -146,11 +234,12 @@ describe('During a shutdown,', function () {
     it(`a message over ${scheme} starts no work once the lock has closed`, async () => {
       const { service, client, answer } = await startWebSocket(
         scheme,
-        `${REPORT_RESPONSES} ${REPORT_CLOSED_LOCK}
+        `${REPORT_DRAIN}
         process.on('SIGUSR2', () => sleep(100).then(() => sockets.clients.forEach((socket) => socket._socket.destroy())));
         finished.then(() => ${stretchTimers(250)});`,
+        EARLY_DRAIN,
       );
-      await finishLast(service);
+      await finishInDrain(service);
       await Promise.all([answer, service.process.printed('lock closed')]);
       client.send('pay');
       service.process.child.kill('SIGUSR2');
@@ -168,19 +257,11 @@ describe('During a shutdown,', function () {
   });
 
   it('the wait for a WebSocket leaves cleanUp its time before a near deadline', async () => {
-    // The clock says that 100 ms are left, and a wait of the usual length would never end.
+    // A wait of the usual length would never end.
     const { service, client } = await startWebSocket(
       'ws',
-      `${REPORT_RESPONSES}
-      const now = performance.now.bind(performance);
-      let nearEndMs;
-      process.prependListener('SIGTERM', () => (nearEndMs = now() + 599_900));
-      const { close } = lock;
-      lock.close = (...args) => close.apply(lock, args).then(() => {
-        performance.now = () => nearEndMs;
-        ${stretchTimers(250, 1_000)}
-      });`,
-      { RESULT_SIZE: String(LARGE_SIZE) },
+      `${REPORT_RESPONSES} finished.then(() => ${stretchTimers(250, 1_000)});`,
+      { RESULT_SIZE: String(LARGE_SIZE), ...EARLY_DRAIN },
     );
     client.pause();
     await finishLast(service);

@@ -58,41 +58,25 @@ describe('The output of a shutdown', function () {
     });
   }
 
-  describe('if a write fails before the event loop has read any signal,', () => {
-    const buildWriter = (write: string) =>
-      build(`
-        shutDownOnSignal(lock);
-        await lock.mutex(KEY).acquire().then((lease) => void finished.then(async () => {
-          if (process.env.IS_SIGNALLED) process.kill(process.pid, 'SIGINT');
-          ${write};
-          await sleep(100);
-          await lease.release();
-          console.error('released');
-        }));`);
+  it('leaves stdout alone until the signal, because its first use makes a pipe non-blocking', async () => {
+    const service = await build(`
+      const descriptor = Object.getOwnPropertyDescriptor(process, 'stdout');
+      Object.defineProperty(process, 'stdout', { get: () => (console.error('used'), descriptor.get.call(process)) });
+      shutDownOnSignal(lock);
+      Object.defineProperty(process, 'stdout', descriptor);`)();
+    await service.signal();
 
-    async function write(service: RunningService): Promise<RunningService> {
-      await closeReader(service, 'stdout');
-      service.finishWork();
-      return service;
-    }
+    expect([await service.process.ended(), service.process.count('used')]).to.deep.equal([0, 0]);
+  });
 
-    it('does not end the work if the signal has been sent, and otherwise ends the process as usual', async () => {
-      const start = buildWriter("process.stdout.write('row'); if (!process.env.IS_SIGNALLED) await sleep(600_000)");
-      const [signalled, other] = await Promise.all([start({ IS_SIGNALLED: 'yes' }).then(write), start().then(write)]);
+  it('still ends the process at any other error, such as a full disk', async () => {
+    const service = await build(`
+      const error = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+      shutDownOnSignal(lock, { cleanUp: () => sleep(600_000, setImmediate(() => process.stdout.emit('error', error))) });`)();
+    await service.signal();
 
-      expect(await signalled.outcome(), signalled.process.output).to.deep.equal([0, false]);
-      expect(await other.outcome()).to.deep.equal([1, true]);
-      expect(other.process.output).to.include('EPIPE');
-    });
-
-    it('leaves the error to the console or the application if they handle it', async () => {
-      for (const code of ["console.log('row')", "process.stdout.once('error', () => {}).write('row')"]) {
-        const service = await buildWriter(code)().then(write);
-
-        await service.process.printed('released');
-        expect(service.process.output).not.to.include('EPIPE');
-      }
-    });
+    expect(await service.process.ended()).to.equal(1);
+    expect(service.process.output).to.include('no space left on device');
   });
 
   describe('if its reader has stalled,', () => {
@@ -100,6 +84,12 @@ describe('The output of a shutdown', function () {
 
     it('is given up long before the deadline', async () => {
       expect(await stopUnread(await buildBurst()(), 'SIGTERM')).to.equal(0);
+    });
+
+    it('is no failure if a timer of the application fails meanwhile', async () => {
+      const start = buildBurst("setImmediate(() => Promise.reject(new Error('the pool has been closed')));");
+
+      expect(await stopUnread(await start(), 'SIGTERM')).to.equal(0);
     });
 
     it('is given up at the deadline, which is then no failure', async () => {

@@ -90,7 +90,7 @@ describe('ServerCloser', () => {
     await until(() => accepted.deref()?.bytesRead === 10, 'the start of the request has arrived');
     await closer.finishResponses();
     const response = await send(REQUEST.slice(10));
-    const disconnected = closer.disconnect(Infinity);
+    const disconnected = closer.discardInput().then(() => closer.disconnect());
     expect(await isPending(disconnected)).to.equal(true);
     response.end('late');
     await Promise.all([once(client, 'close'), disconnected]);
@@ -103,12 +103,8 @@ describe('ServerCloser', () => {
     let requests = 0;
     server.on('request', () => (requests += 1));
 
-    await withFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] }, async () => {
-      const disconnected = closer.disconnect(Infinity);
-      await nextTick();
-      client.end(REQUEST);
-      await Promise.all([once(client, 'close'), disconnected]);
-    });
+    await closer.discardInput();
+    await once(client.end(REQUEST), 'close');
 
     expect(requests).to.equal(0);
   });
