@@ -110,10 +110,11 @@ function isDisputed(votes: Votes): boolean {
 
 /**
  * Several readers, or another library's lock, have no holder id but may be a leftover too, so their fingerprint serves
- * as one. A reservation or a waiting writer needs none, because it soon ends by itself.
+ * as one. That includes readers behind which only this master has queued a writer. A reservation needs none, because it
+ * soon ends by itself.
  */
 function withHolderId({ address, vote }: MasterVote): MasterVote {
-  if (vote?.kind !== 'taken' || vote.holderId !== null || vote.writerAhead !== null) return { address, vote };
+  if (vote?.kind !== 'taken' || vote.holderId !== null) return { address, vote };
   const { occupant, fingerprint = null } = vote.keys[vote.awaitedIndex] ?? {};
   const isHeld = occupant?.kind === 'readers' || occupant?.kind === 'unknown';
   return { address, vote: { ...vote, holderId: isHeld ? fingerprint : null } };

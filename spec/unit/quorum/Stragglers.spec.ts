@@ -38,17 +38,20 @@ describe('Stragglers', () => {
     expect(await leaveOut(split, READER)).to.have.length(2);
   });
 
-  it('takes readers for a leftover if they last, but not if a waiting writer is the cause of the refusal', async () => {
-    const readers = [TTL_MS, 0, '', '', '2 fingerprint'];
-    const heldByReaders = [GRANTED, decodeRefusal(1, 'token', readers)];
-    const behindWriter = [GRANTED, decodeRefusal(1, 'token', [...readers, 'writer'])];
-    expect(await leaveOut(heldByReaders)).to.have.length(2);
+  const readers = [TTL_MS, 0, '', '', '2 fingerprint'];
+  for (const [cause, reply, kind] of [
+    ['readers', readers, EXCLUSIVE],
+    ['a writer that only one master has queued behind readers', [...readers, 'writer'], READER],
+  ] as const) {
+    it(`waits for the stragglers once a refusal due to ${cause} has lasted`, async () => {
+      const nearVotes = [GRANTED, decodeRefusal(1, 'token', reply)];
+      expect(await leaveOut(nearVotes, kind)).to.have.length(2);
 
-    time.tick(LASTING_MS);
+      time.tick(LASTING_MS);
 
-    expect(await leaveOut(heldByReaders)).to.equal(null);
-    expect(await leaveOut(behindWriter, READER)).to.have.length(2);
-  });
+      expect(await leaveOut(nearVotes, kind)).to.equal(null);
+    });
+  }
 
   it('remembers a bounded number of holders', async () => {
     const isNewHolder = async (index: number): Promise<boolean> =>
