@@ -182,13 +182,12 @@ describe('A call beside a distant master', () => {
     expect(Math.max(...waitsMs)).to.be.below(2 * LONGEST_FAR_MS);
   });
 
-  for (const [limit, roundTripsMs, ttl] of [
-    ['rounds', [0.2, 0.2, FAR_MS], GUARD_MS],
-    ['time', [20, 20, FAR_MS], GUARD_MS],
-    ['validity', [20, 20, 120], 520],
+  for (const [limit, nearMs] of [
+    ['rounds', 0.2],
+    ['time', 16],
   ] as const) {
     it(`waits for it before a split vote runs out of ${limit}, and so gets the free lock`, async () => {
-      const host = await openHost([...roundTripsMs], { node_timeout: 400 });
+      const host = await openHost([nearMs, nearMs, FAR_MS]);
       // Each round meets another holder, and has the lowest id.
       const changeHolder = (round: number): void => occupy(masters.at(1), GUARD_MS, 'key', `z${round} left over`);
       changeHolder(0);
@@ -198,11 +197,30 @@ describe('A call beside a distant master', () => {
       });
       const attempts = sandbox.spy(Rounds.prototype, 'acquire');
 
-      expect(await masters.run(host.mutex('key', { ttl }).tryAcquire())).to.not.equal(null);
+      expect(await masters.run(host.mutex('key', { ttl: GUARD_MS }).tryAcquire())).to.not.equal(null);
       expect(attempts.callCount, 'the tokens that the call has used').to.equal(1);
       expect(repeats.callCount).to.be.within(1, MAX_SPLIT_VOTE_ROUNDS - 1);
     });
   }
+
+  it('gives a single attempt the time for that distance once a leftover has made a split vote need it', async () => {
+    const host = await openHost([NEAR_MS, NEAR_MS, 320], { node_timeout: 10 * FAR_MS });
+    const attempts = sandbox.spy(Rounds.prototype, 'acquire');
+    const repeats = sandbox.stub(QuorumLock.prototype, 'markRetried').callsFake(function (this: QuorumLock) {
+      // The rival on the distant master steps back after the first round that has waited for that master.
+      if (performance.now() - this.createdAtMs > SHORTEST_FAR_MS) masters.at(2).keyspace.delete(this.keys[0] ?? '');
+      repeats.wrappedMethod.call(this);
+    });
+    const keys = Array.from({ length: 10 }, (_, index) => `report/${index}`);
+
+    for (const [index, key] of keys.entries()) {
+      occupy(masters.at(1), GUARD_MS, key, `z${index} left over`);
+      occupy(masters.at(2), GUARD_MS, key, 'the rival');
+      expect(await masters.run(host.tryAcquireLock(null, key, GUARD_MS))).to.equal(true);
+    }
+
+    expect(attempts.callCount, 'the tokens that the calls have used').to.equal(keys.length);
+  });
 
   it('takes its request back from it at once if others are splitting the near masters', async () => {
     const host = await openHost();

@@ -107,4 +107,17 @@ describe('The next attempt after a split vote', () => {
       clock.restore();
     }
   });
+
+  it('has the longest time that any round of the split has allowed', () => {
+    const clock = useFakeTimers({ toFake: ['performance'] });
+    try {
+      const retries = new SplitVoteRetries(0);
+      retries.deferTo('a', 0);
+      clock.tick(SPLIT_VOTE_TIMEOUT_MS);
+      expect(retries.deferTo('b', 0, 2 * SPLIT_VOTE_TIMEOUT_MS)).to.be.above(0);
+      expect(retries.deferTo('c', 0)).to.be.above(0);
+    } finally {
+      clock.restore();
+    }
+  });
 });
