@@ -1,11 +1,12 @@
 import { expect } from 'chai';
 import { grantVerdict, Votes } from '../../../lib/quorum/Votes';
-import { addresses, itDecidesEveryAcquire, itDecidesEveryRelease } from './everyOrder';
+import { addresses, itDecidesEveryAcquire, itDecidesEveryExtension, itDecidesEveryRelease } from './everyOrder';
 import { votersAt } from './voters';
 import { refusalWith } from '../../support/refusals';
 
 describe('Votes', () => {
   for (const size of [1, 2, 3, 4]) itDecidesEveryAcquire(size);
+  for (const size of [1, 2, 3]) itDecidesEveryExtension(size);
   for (const size of [1, 2, 3]) itDecidesEveryRelease(size);
 
   it('return a verdict that was reached before it was requested', async () => {

@@ -13,12 +13,10 @@ import {
 import { votersAt } from './voters';
 import { refusalWith } from '../../support/refusals';
 
-const ACQUIRE_VOTES: readonly Vote[] = [
-  { kind: 'granted' },
-  refusalWith({ retryAfterMs: 5 }),
-  { kind: 'none', error: new MasterError('a:1', 'timeout', 'no answer') },
-];
-const RELEASE_VOTES: readonly Vote[] = [...ACQUIRE_VOTES, { kind: 'absent' }];
+const ABSTENTION: Vote = { kind: 'none', error: new MasterError('a:1', 'timeout', 'no answer') };
+const ACQUIRE_VOTES: readonly Vote[] = [{ kind: 'granted' }, refusalWith({ retryAfterMs: 5 }), ABSTENTION];
+const EXTEND_VOTES: readonly Vote[] = [{ kind: 'granted' }, { kind: 'gone' }, ABSTENTION];
+const RELEASE_VOTES: readonly Vote[] = [...EXTEND_VOTES, { kind: 'absent' }];
 
 type Verdict = GrantVerdict | ReleaseVerdict;
 type Order = readonly number[];
@@ -45,14 +43,14 @@ const countOf = (votes: readonly Vote[], ...kinds: readonly Vote['kind'][]): num
 
 const acquireOutcome: Outcome = (votes, quorum) => {
   if (countOf(votes, 'granted') >= quorum) return 'granted';
-  if (countOf(votes, 'taken') >= votes.length - quorum + 1) return 'taken';
-  return countOf(votes, 'granted', 'taken') >= quorum ? 'taken' : 'no-quorum';
+  if (countOf(votes, 'taken', 'gone') >= votes.length - quorum + 1) return 'taken';
+  return countOf(votes, 'granted', 'taken', 'gone') >= quorum ? 'taken' : 'no-quorum';
 };
 
 const releaseOutcome: Outcome = (votes, quorum) => {
-  if (countOf(votes, 'taken', 'absent') >= votes.length - quorum + 1) return 'lost';
+  if (countOf(votes, 'gone', 'absent') >= votes.length - quorum + 1) return 'lost';
   const isDeleted = countOf(votes, 'granted') > 0;
-  return isDeleted && countOf(votes, 'granted', 'taken', 'absent') >= quorum ? 'released' : 'no-quorum';
+  return isDeleted && countOf(votes, 'granted', 'gone', 'absent') >= quorum ? 'released' : 'no-quorum';
 };
 
 /** The verdicts that are still possible, over all ways in which the outstanding masters could vote. */
@@ -111,6 +109,14 @@ export function itDecidesEveryAcquire(size: number): void {
   for (const quorum of quorumsOf(size)) {
     it(`decide an acquire on ${size} masters with a quorum of ${quorum} as soon as the outstanding votes cannot change the verdict`, () =>
       checkAllOrders(size, quorum, grantVerdict, acquireOutcome, ACQUIRE_VOTES));
+  }
+}
+
+/** Like {@link itDecidesEveryAcquire}, for an extension, which is decided by the same rule. */
+export function itDecidesEveryExtension(size: number): void {
+  for (const quorum of quorumsOf(size)) {
+    it(`decide an extension on ${size} masters with a quorum of ${quorum} as soon as the outstanding votes cannot change the verdict`, () =>
+      checkAllOrders(size, quorum, grantVerdict, acquireOutcome, EXTEND_VOTES));
   }
 }
 

@@ -197,8 +197,8 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a verification ignores the outstanding votes',
     file: 'lib/quorum/Rounds.ts',
-    text: 'votes.goneCount + votes.pendingCount',
-    replacement: 'votes.goneCount',
+    text: "votes.count('gone') + votes.pendingCount",
+    replacement: "votes.count('gone')",
     spec: 'spec/unit/quorum/extend.spec.ts',
     title: 'waits for the vote that decides whether',
   },
