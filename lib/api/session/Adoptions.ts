@@ -68,7 +68,7 @@ export class Adoptions {
         if (ttlMs < quorumLock.longestTtlMs) lease.watchExpiry();
         return lease;
       }
-      case 'expired':
+      case 'extended-too-late':
       case 'lost':
         // A minority of the masters may still have the key, which no lease would ever release.
         void rounds.release(quorumLock);
