@@ -3,30 +3,20 @@
  * has learned of a new incarnation of it since the round began. Such a vote may come from the previous server, and the
  * new one may have copied from the others before our request reached them.
  */
-
-/** How often this process has learned of a new incarnation of any master. */
-let discardCount = 0;
-/** That count at each master's latest new incarnation. */
-const discardedAt = new WeakMap<object, number>();
-
-export function discardVotesInFlight(master: object): void {
-  discardCount += 1;
-  discardedAt.set(master, discardCount);
-}
+import { incarnationClock } from '../master/KnownIncarnation';
+import type { Voter } from '../master/Master';
 
 /** Remembers when a round began, to tell later which votes still count. */
 export class StaleVoteCheck {
-  readonly #startedAt = discardCount;
+  readonly #startedAt = incarnationClock();
 
-  constructor(private readonly masters: readonly object[]) {}
-
-  /** Whether the vote of the master with this index counts. */
-  isCurrent(index: number): boolean {
-    return (discardedAt.get(this.masters[index] as object) ?? 0) <= this.#startedAt;
+  /** Whether the vote of this master counts. */
+  isCurrent({ incarnation }: Pick<Voter, 'incarnation'>): boolean {
+    return incarnation.changedAt <= this.#startedAt;
   }
 
-  /** Whether all votes count, as they usually do. */
-  get areAllCurrent(): boolean {
-    return discardCount === this.#startedAt || this.masters.every((_, index) => this.isCurrent(index));
+  /** False if no master in this process has a new incarnation, as is usual. All votes then count without a check. */
+  get mayFindStaleVotes(): boolean {
+    return incarnationClock() !== this.#startedAt;
   }
 }

@@ -6,13 +6,9 @@ import type { Candidate } from '../master/Master';
 import type { Ballot, CrashVector } from '../protocol/guardRecord';
 import { ballotFor, hasBallot, incarnationOf, newerBallots } from './crashVector';
 import type { GuardReading } from './guardReading';
-import { discardVotesInFlight } from './StaleVoteCheck';
 import type { MasterId, Membership } from './membership';
 
 type Server = Pick<GuardReading, 'master' | 'guardState'>;
-
-/** For each master, the incarnation with the highest ballot that was seen. It outlives a change of membership. */
-const knownIncarnations = new WeakMap<object, string | undefined>();
 
 export class VectorTracker {
   #vector: CrashVector = {};
@@ -71,11 +67,11 @@ export class VectorTracker {
       const master = this.masters[this.membership.members.indexOf(masterId)];
       // When discovery changes the membership, the new vector starts empty. A master that stays gets its first ballot
       // there for the incarnation that it already had, and discarding its votes would fail the rounds in flight.
-      const previous = incarnationOf(this.#vector[masterId]) ?? (master && knownIncarnations.get(master));
+      const previous = incarnationOf(this.#vector[masterId]) ?? master?.incarnation.id;
       this.#vector = { ...this.#vector, [masterId]: ballot };
       if (master === undefined) continue;
-      knownIncarnations.set(master, incarnationOf(ballot));
-      if (incarnationOf(ballot) !== previous) discardVotesInFlight(master);
+      master.incarnation.record(incarnationOf(ballot));
+      if (incarnationOf(ballot) !== previous) master.incarnation.discardVotesInFlight();
     }
     // The connection need not lead to an old server: after a flush, the same server has the new incarnation. The new
     // admission finds out which it is, and drops the connection if the server is indeed superseded.

@@ -4,14 +4,13 @@ import type { FencingVerdict } from '../protocol/fencing';
 
 /** A fencing token that is proposed to all masters, and their verdicts on it. See `FencingTokens.ts`. */
 export class FencingProposal {
-  readonly #staleVoteCheck: StaleVoteCheck;
+  readonly #staleVoteCheck = new StaleVoteCheck();
   readonly #verdicts: (FencingVerdict | null)[];
 
   constructor(
     readonly fencingToken: number,
     private readonly masters: readonly Voter[],
   ) {
-    this.#staleVoteCheck = new StaleVoteCheck(masters);
     this.#verdicts = new Array<FencingVerdict | null>(masters.length).fill(null);
   }
 
@@ -26,8 +25,8 @@ export class FencingProposal {
 
   /** The masters with one of these verdicts. As in `Votes.countedVotes`, a new incarnation voids a verdict. */
   mastersThat(...kinds: readonly FencingVerdict['kind'][]): readonly Voter[] {
-    return this.masters.filter((_, index) => {
-      return kinds.includes(this.#verdicts[index]?.kind ?? 'none') && this.#staleVoteCheck.isCurrent(index);
+    return this.masters.filter((master, index) => {
+      return kinds.includes(this.#verdicts[index]?.kind ?? 'none') && this.#staleVoteCheck.isCurrent(master);
     });
   }
 

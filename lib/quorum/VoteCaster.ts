@@ -133,11 +133,11 @@ export class VoteCaster {
     const keyCount = request.keys.length;
     const onReply = (rawReply: unknown): boolean => {
       const reply = decodeRelease(address, request, rawReply);
-      if (!votes.staleVoteCheck.areAllCurrent) {
+      if (votes.staleVoteCheck.mayFindStaleVotes) {
         // A superseded server may confirm a release while its replacement has a copy of the lock. So that confirmation
         // does not count, and the lock is deleted from the new server as an orphan.
         for (const caster of casters) caster.#voidIfSuperseded(votes, quorumLock);
-        if (!votes.staleVoteCheck.isCurrent(this.index)) return onUnconfirmed(supersededError(address));
+        if (!votes.staleVoteCheck.isCurrent(this.master)) return onUnconfirmed(supersededError(address));
       }
       if (reply.kind === 'none') return onUnconfirmed(reply.error);
       if (reply.count > 0) this.master.orphans.recentReleases.add(quorumLock, performance.now());
@@ -153,7 +153,7 @@ export class VoteCaster {
   }
 
   #voidIfSuperseded(votes: Votes<ReleaseVerdict>, quorumLock: QuorumLock): void {
-    if (!votes.staleVoteCheck.isCurrent(this.index) && votes.void(this.index))
+    if (!votes.staleVoteCheck.isCurrent(this.master) && votes.void(this.index))
       this.master.orphans.onUnconfirmedRelease(quorumLock);
   }
 

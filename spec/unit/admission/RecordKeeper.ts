@@ -1,5 +1,6 @@
 import type { AdmissionContext } from '../../../lib/admission/guardReading';
 import { MasterError } from '../../../lib/protocol/errors';
+import { KnownIncarnation } from '../../../lib/master/KnownIncarnation';
 import type { MasterState } from '../../../lib/master/MasterState';
 import type { Candidate } from '../../../lib/master/Master';
 import { parseServerInfo, type ServerInfo } from '../../../lib/protocol/ServerInfo';
@@ -15,6 +16,7 @@ export const CLOCK_MS = 1_000_000;
 export class RecordKeeper implements Candidate {
   state: MasterState = { kind: 'ready' };
   admissionProof = '';
+  readonly incarnation = new KnownIncarnation();
   readonly label = 'a record keeper';
   readonly guardKey = 'guard';
   readonly endpoint = endpointAt(1);

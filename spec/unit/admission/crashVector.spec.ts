@@ -42,24 +42,24 @@ describe('VectorTracker', () => {
     restartAdmission = sinon.spy(master, 'restartAdmission');
     tracker = new VectorTracker(ownMembership('A'), [master]);
     tracker.merge({ A: OLD }, []);
-    round = new StaleVoteCheck([master]);
+    round = new StaleVoteCheck();
   });
 
   it('keeps the votes in flight if a new membership finds the incarnation that was already known', () => {
     new VectorTracker(ownMembership('A'), [master]).merge({ A: OLD }, []);
-    expect(round.isCurrent(0)).to.equal(true);
+    expect(round.isCurrent(master)).to.equal(true);
 
     new VectorTracker(ownMembership('A'), [master]).merge({ A: NEW }, []);
-    expect(round.isCurrent(0)).to.equal(false);
+    expect(round.isCurrent(master)).to.equal(false);
   });
 
   it('takes the vote from a server as soon as it learns of a later incarnation', () => {
     const server = serverWith('old', { A: OLD });
     tracker.merge({ A: OLD }, [server]);
-    expect([round.isCurrent(0), restartAdmission.callCount]).to.deep.equal([true, 0]);
+    expect([round.isCurrent(master), restartAdmission.callCount]).to.deep.equal([true, 0]);
 
     tracker.merge({ A: NEW }, [server]);
-    expect([round.isCurrent(0), restartAdmission.callCount]).to.deep.equal([false, 1]);
+    expect([round.isCurrent(master), restartAdmission.callCount]).to.deep.equal([false, 1]);
     expect(tracker.isSuperseded(server)).to.equal(true);
   });
 

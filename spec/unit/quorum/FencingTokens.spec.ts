@@ -7,7 +7,6 @@ import { ACQUIRE_MUTEX } from '../../../lib/protocol/lockKinds';
 import { FencingTokens } from '../../../lib/quorum/FencingTokens';
 import { type JointQuorumCheck, Rounds } from '../../../lib/quorum/Rounds';
 import { FakeMaster } from './FakeMaster';
-import { discardVotesInFlight } from '../../../lib/admission/StaleVoteCheck';
 
 const TTL_MS = 1_000;
 const VALID_FOR_MS = TTL_MS - 10 - 2;
@@ -150,7 +149,7 @@ describe('The fencing token of an attempt', () => {
 
     it('does not count a master that has got a new incarnation meanwhile', async () => {
       failSecondRoundOn(a);
-      b.onSecondRound = () => discardVotesInFlight(b);
+      b.onSecondRound = () => b.incarnation.discardVotesInFlight();
 
       expect(await acquire()).to.equal('no-quorum');
       expect(reasons).to.eql(['unreachable', 'failover', 'granted']);

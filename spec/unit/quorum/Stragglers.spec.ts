@@ -6,6 +6,7 @@ import { EXCLUSIVE, READER } from '../../../lib/protocol/lockKinds';
 import { decodeRefusal } from '../../../lib/protocol/refusal';
 import { Stragglers } from '../../../lib/quorum/Stragglers';
 import { GRANTED, grantVerdict, type MasterVote, type Vote, Votes } from '../../../lib/quorum/Votes';
+import { votersAt } from './voters';
 
 const TTL_MS = 10_000;
 
@@ -16,7 +17,7 @@ const heldBy = (holderId: string): Vote => decodeRefusal(1, 'token', [TTL_MS, 0,
 
 describe('Stragglers', () => {
   // The third master has never replied, so it is not waited for.
-  const voters = ['a', 'b', 'c'].map((address) => ({ address, roundTrips: new RoundTrips() }));
+  const voters = votersAt(['a', 'b', 'c']).map((voter) => ({ ...voter, roundTrips: new RoundTrips() }));
   let stragglers: Stragglers;
   let time: SinonFakeTimers;
   beforeEach(() => {

@@ -37,7 +37,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
   {
     bug: 'the acceptance of a superseded server counts',
     file: 'lib/quorum/FencingProposal.ts',
-    text: ' && this.#staleVoteCheck.isCurrent(index)',
+    text: ' && this.#staleVoteCheck.isCurrent(master)',
     replacement: '',
     spec: 'spec/unit/quorum/FencingTokens.spec.ts',
     title: 'does not count a master that has got a new incarnation',
