@@ -47,10 +47,20 @@ export function toSettings(input: unknown): ConfigSource {
  */
 export function withOptions(settings: ConfigSource, options: object | null): ConfigSource {
   if (options === null) return settings;
-  // A list here would be further masters, as in `new RedisLock(a, [b, c])`.
-  if (typeof options !== 'object' || 'options' in options || '0' in options)
-    throw configError('options', 'must be an object that directly contains the options, such as { retries: 3 }');
+  if (namesMasters(options))
+    throw configError('options', 'cannot name masters. Pass all masters in one array, as in new RedisLock([a, b, c])');
+  if (typeof options !== 'object' || 'options' in options)
+    throw configError(
+      'options',
+      "must be an object that directly contains the options, such as { key_prefix: 'app:' }",
+    );
   if (Object.keys(settings).some((key) => /^options(?:\.|$)/.test(key)))
     throw configError('options', 'are set both in the configuration and in the second argument. Set them in one place');
   return { ...settings, options };
+}
+
+/** Whether a second argument names further masters, as in `new RedisLock(a, b, c)` or `new RedisLock(a, [b, c])`. */
+function namesMasters(options: unknown): boolean {
+  if (typeof options === 'string') return URI_SCHEME_PATTERN.test(options.trim());
+  return typeof options === 'object' && options !== null && '0' in options;
 }
