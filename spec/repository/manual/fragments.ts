@@ -27,8 +27,9 @@ export const blockWith = (file: string, text: string): Block =>
   blocksOf(pageAt(file)).find((block) => block.text.includes(text)) ?? expect.fail(`${file} has no block with ${text}`);
 
 /**
- * Adds what a `ts` block takes for granted unless it imports the package itself: the exports that it uses, `sleep`, and a `lock`
- * that is closed at the end. The additions start on the block's first line, so that compiler errors name the right line.
+ * Adds what a `ts` block takes for granted unless it imports the package itself: the exports that it uses, `sleep`, a
+ * stand-in for the reader's `scrapeAs`, and a `lock` that is closed at the end. The additions start on the block's
+ * first line, so that compiler errors name the right line.
  *
  * @param port that of the server for the added `lock`
  */
@@ -40,6 +41,7 @@ export function completed(block: Block, port = 6381): Block {
   const head = [
     `import { ${[...names].join(', ')} } from '${PACKAGE}';`,
     calls('sleep') ? "import { setTimeout as sleep } from 'node:timers/promises';" : '',
+    calls('scrapeAs') ? "const scrapeAs = async (account = '') => (account ? 'done' : 'no account');" : '',
     text.includes('const lock =') ? '' : `const lock = new RedisLock('redis://127.0.0.1:${port}');`,
   ];
   return { ...block, text: `${head.join(' ')} ${text}\n${runsUntilSignal(block) ? '' : 'await lock.close();'}` };
