@@ -75,7 +75,10 @@ export interface LeaseOptions extends TryLeaseOptions {
    * behind another nested callback has no default limit.
    */
   readonly timeout?: number | null | undefined;
-  /** Cancels the wait, which then throws the signal's reason. It has no effect once the call has returned the lock. */
+  /**
+   * Cancels the wait, which throws the signal's reason once the requests in flight of all calls with this signal have
+   * ended. It has no effect once the call has returned the lock.
+   */
   readonly signal?: CancelSignal | null | undefined;
 }
 

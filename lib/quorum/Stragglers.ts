@@ -31,8 +31,8 @@ export class Stragglers {
    * When this process first met each holder on a master, in a round with stragglers.
    *
    * A holder that outlasts a few round trips has no release or rollback on its way, so asking its master again is
-   * useless. It may be a crashed process's leftover, and a free lock then needs a straggler's vote. Or it may also stand
-   * on a straggler, whose vote shows that the lock is held.
+   * useless. It may be a crashed process's leftover, and a free lock then needs a straggler's vote. Or it may also
+   * stand on a straggler, whose vote shows that the lock is held.
    */
   readonly #firstMetMs = new Map<string, number>();
 
@@ -63,7 +63,11 @@ export class Stragglers {
    *   rounds, this one waits for the stragglers, or the caller could be refused a free lock beside a leftover.
    * @returns the votes from which to pick the winner of the split, or null if the round waits for the stragglers
    */
-  async leaveOut(votes: Votes, kind: LockKind, timeLeftMs: () => number): Promise<readonly MasterVote[] | null> {
+  async leaveOut(
+    votes: Votes,
+    kind: LockKind | undefined,
+    timeLeftMs: () => number,
+  ): Promise<readonly MasterVote[] | null> {
     const sentMs = performance.now();
     const hasQuorumVoted = (): boolean => votes.count('granted') + votes.count('taken') >= this.quorum;
     await votes.waitUntil(() => hasQuorumVoted() || votes.currentVerdict !== null);
@@ -83,7 +87,7 @@ export class Stragglers {
     if (mayGrantSoon.length < this.quorum) return null;
     // A caller without a grant leaves the split to the others. If it deferred, it would come to ignore a winner that
     // still waits for a straggler. A reader does defer, because a writer that meets several readers gives up.
-    return votes.count('granted') > 0 || kind.sharesKey ? nearVotes : [];
+    return votes.count('granted') > 0 || kind?.sharesKey ? nearVotes : [];
   }
 
   /** Returns when the holder that this vote names was first met on its master, or Infinity if it names none. */

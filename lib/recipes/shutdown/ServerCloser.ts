@@ -70,8 +70,8 @@ export class ServerCloser {
 
   /**
    * Finishes the requests that have arrived late, and ignores all further input. The lock has closed, so the work of a
-   * further message would fail, and an unhandled rejection would skip `cleanUp`. Pausing a socket is not enough, because
-   * a WebSocket library reads what is left in it when it closes.
+   * further message would fail, and an unhandled rejection would skip `cleanUp`. Pausing a socket is not enough,
+   * because a WebSocket library reads what is left in it when it closes.
    */
   async discardInput(): Promise<void> {
     await this.#busySockets.waitUntilIdle();

@@ -85,7 +85,8 @@ export class Shutdown {
     hasHadWork ||= areInUse(this.#locks);
     // `close` fails the calls that still wait. They get half of the remaining time, and their work the other half.
     await this.#runTogether([{ name: 'the calls that use a lock', run: () => this.#serveCalls() }]);
-    // If possible, the answers of that work leave while the lock is open, because a WebSocket's timers may still use it.
+    // If possible, the answers of that work leave while the lock is open, because a WebSocket's timers may still use
+    // it.
     if (hasHadWork && !areInUse(this.#locks)) await this.#runOnServers((closer) => this.#waitForAnswers(closer));
     const hasLateWork = areInUse(this.#locks);
     await this.#runTogether([...this.#locks].map((lock) => ({ name: 'the drain', run: () => drain(lock) })));

@@ -12,8 +12,8 @@ const READER_IS_GONE: ReadonlySet<unknown> = new Set(['EPIPE', 'ECONNRESET']);
 const ignore = (): void => {};
 
 /**
- * Ctrl+C also ends the reader of a pipe, such as `tee`, so the next log line would cut all work off with EPIPE. Any other
- * error, such as a full disk, keeps its usual effect, or work whose output is lost would seem to have succeeded.
+ * Ctrl+C also ends the reader of a pipe, such as `tee`, so the next log line would cut all work off with EPIPE. Any
+ * other error, such as a full disk, keeps its usual effect, or work whose output is lost would seem to have succeeded.
  */
 export function tolerateMissingReaders(): void {
   for (const stream of [process.stdout, process.stderr]) {
