@@ -8,8 +8,8 @@ import { demand } from './demand.mjs';
 
 const TIMEOUT_MS = 120_000;
 
-/** The oldest supported version, the last 5.x, and the newest version. */
-export const COMPILERS = ['5.4', '5.9', '6.0'];
+/** The oldest version that the README names, the last 5.x, and the newest version. */
+export const COMPILERS = ['5.2', '5.9', '6.0'];
 
 const aliasOf = (version) => `typescript-${version}`;
 
