@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import type { EventEmitter } from 'node:stream';
 import { expect } from 'chai';
-import { bodyOf, EARLY_DRAIN, useRunningServices, type RunningService } from '../../repository/manual/RunningService';
-import { serverWith } from '../../repository/manual/shutdownWork';
 import { certificatePath } from '../../support/certificatePath';
 import { useMasters } from '../../support/locks';
+import { serverWith } from './programParts';
+import { bodyOf, EARLY_DRAIN, LARGE_SIZE, useRunningServices, type RunningService } from './RunningService';
 import { stretchTimers } from './stretchTimers';
 
 interface Client extends EventEmitter {
@@ -18,9 +18,6 @@ interface Client extends EventEmitter {
 
 /** The package has no types of its own. */
 const WebSocket = createRequire(__filename)('ws') as new (url: string, options: object) => Client;
-
-/** More than the kernel's buffers hold. */
-const LARGE_SIZE = 12_000_000;
 
 const WAYS_TO_KEEP_ALIVE = {
   setHeader: "response.setHeader('Connection', 'keep-alive')",

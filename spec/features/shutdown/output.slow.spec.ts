@@ -1,9 +1,9 @@
 /** What a shutdown does for the process's output if that goes to a pipe. */
 import { once } from 'node:events';
 import { expect } from 'chai';
-import { useRunningServices, type RunningService } from '../../repository/manual/RunningService';
 import { useMasters } from '../../support/locks';
 import { PATIENT_MS, until } from '../../support/until';
+import { useRunningServices, type RunningService } from './RunningService';
 import { stretchTimers } from './stretchTimers';
 
 /** Far more than a pipe holds. */

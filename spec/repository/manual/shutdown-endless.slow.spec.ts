@@ -1,12 +1,12 @@
 /** Runs each remedy of docs/shutdown.md for work that does not end by itself. */
 import { expect } from 'chai';
+import { LOCK_OPTIONS, serverWith } from '../../features/shutdown/programParts';
+import { bodyOf, EARLY_DRAIN, SHORT_DEADLINE, useRunningServices } from '../../features/shutdown/RunningService';
 import { useMasters } from '../../support/locks';
 import { codeIn } from '../../support/pages';
 import { until } from '../../support/until';
 import { blockWith } from './fragments';
-import { bodyOf, EARLY_DRAIN, SHORT_DEADLINE, useRunningServices } from './RunningService';
 import { callFor, PAGE, REMEDIES } from './shutdownPage';
-import { LOCK_OPTIONS, serverWith } from './shutdownWork';
 
 const WEBSOCKET_HANDSHAKE = [
   'GET /live HTTP/1.1',

@@ -4,12 +4,12 @@
  */
 import { Queue } from 'bullmq';
 import { expect } from 'chai';
+import { LOCK_OPTIONS } from '../../features/shutdown/programParts';
 import { useMasters } from '../../support/locks';
 import { pageAt } from '../../support/pages';
 import { PATIENT_MS, until } from '../../support/until';
 import { blockWith, completed, partBefore, replaced } from './fragments';
 import { useServices, type Service } from './Services';
-import { LOCK_OPTIONS } from './shutdownWork';
 
 /** Defines `work`, which lasts until after SIGTERM. */
 const WORK = `

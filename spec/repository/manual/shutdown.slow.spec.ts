@@ -1,108 +1,42 @@
-/** Runs each kind of service of docs/shutdown.md with the options of its row, and signals the process. */
+/**
+ * Starts each kind of service of docs/shutdown.md once, with the options of its row, and signals it while it is busy. The
+ * rules that do not depend on a row's options are in spec/features/shutdown.
+ */
 import { expect } from 'chai';
+import { KEEP_ALIVE_MS } from '../../features/shutdown/programParts';
+import { bodyOf, LARGE_SIZE, useRunningServices, type RunningService } from '../../features/shutdown/RunningService';
 import { useMasters } from '../../support/locks';
-import { startServers } from '../../support/masters';
-import { limitToBeat, until } from '../../support/until';
+import { limitToBeat } from '../../support/until';
 import { Programs } from './programs';
-import { bodyOf, SHORT_DEADLINE, useRunningServices, type RunningService, type Start } from './RunningService';
 import { callFor, OPTIONS, PAGE } from './shutdownPage';
-import { ENDLESS_WORK, KEEP_ALIVE_MS, WORK, type Work } from './shutdownWork';
-
-/** More than the kernel's buffers hold, so that the service is still sending after it has ended the response. */
-const LARGE_SIZE = 12_000_000;
+import { ENDLESS_WORK, WORK } from './shutdownWork';
 
 /** These frameworks are too large to install for a spec. Their rows pass a plain server of `node:http`. */
 const NOT_INSTALLED = ['Next.js', 'Apollo Server'];
 
-const SERVICES = Object.entries({ ...WORK, ...ENDLESS_WORK });
-
-async function expectWorkDone({ process, bodies }: RunningService, calls: number): Promise<void> {
-  expect(process.count('done with the lock'), process.output).to.equal(calls);
-  expect((await bodies).filter((body) => body !== 'xxxx')).to.deep.equal([]);
-}
-
-async function stopIdle(start: Start): Promise<void> {
-  const service = await start();
-  await service.signal();
-
-  expect(await service.outcome(), `idle: ${service.process.output}`).to.deep.equal([0, false]);
-}
-
-async function stopRunning(start: Start, { calls, processes = 1 }: Work, signal: NodeJS.Signals, fails: boolean) {
-  const service = await start({ DOUBLED: signal, FAILS: fails ? 'yes' : '' }, calls);
-  await service.signal(signal);
+/** Presses Ctrl+C as under npm, where the signal arrives twice, and then lets the work finish. */
+async function interrupt(service: RunningService): Promise<void> {
+  await service.signal('SIGINT');
   await service.process.printed('signalled twice');
-  if (fails) await service.process.printed('the consumer is broken');
-  expect(await service.isLocked(), `the lock is held after ${signal}`).to.equal(true);
+  if (service.work.protocol === 'http') await service.untilPortIsClosed();
+  expect(await service.isLocked(), 'the lock is held after the signal').to.equal(true);
   service.finishWork();
+}
 
+async function expectCleanExit(service: RunningService, calls: number): Promise<void> {
   const outcome = await service.outcome(limitToBeat(KEEP_ALIVE_MS));
   const { output } = service.process;
-  expect(outcome, `running: ${output}`).to.deep.equal([fails ? 1 : 0, false]);
-  expect(service.process.count('stopping\n'), output).to.equal(processes);
-  if (!fails) expect(output).not.to.match(/error|exception|warning|shutdown/i);
-  await expectWorkDone(service, calls);
+  expect(outcome, output).to.deep.equal([0, false]);
+  expect(service.process.count('stopping\n'), output).to.equal(service.work.processes ?? 1);
+  expect(output).not.to.match(/error|exception|warning|shutdown/i);
+  await service.expectWorkDone(calls);
 }
 
-/** A request whose client has gone has no response to wait for, so only its lock delays the exit. */
-async function stopStuck(start: Start, { calls }: Work, isAbandoned: boolean): Promise<void> {
-  const service = await start(SHORT_DEADLINE, calls);
-  if (isAbandoned) service.disconnect();
-  await service.signal();
+describe(`The table of services in ${PAGE}`, function () {
+  this.timeout(300_000);
+  const build = useRunningServices(useMasters(1));
 
-  expect(await service.outcome(), `stuck: ${service.process.output}`).to.deep.equal([1, true]);
-  expect(service.process.output).to.match(new RegExp(`The shutdown has timed out .* Locks held: "${service.key}"`));
-}
-
-/** The client's first request is in progress at the signal, and it sends the next as soon as it has the response. */
-async function stopWithBusyClient(start: Start): Promise<void> {
-  const service = await start();
-  const agent = service.newAgent();
-  const bodies = Promise.all([1, 2].map(() => bodyOf(service.request(agent))));
-  await service.process.printed('working');
-  await service.signal();
-  // The primary of a cluster closes the port only when it has heard from every worker.
-  const isRefused = (): Promise<boolean> =>
-    new Promise((resolve) => {
-      const socket = service.newSocket();
-      socket.on('error', () => resolve(true)).on('connect', () => (socket.destroy(), resolve(false)));
-    });
-  await until(isRefused, 'the port is closed');
-  service.finishWork();
-
-  // A refused connection is safe to repeat elsewhere. After a reset, the client could not tell whether its request has run.
-  const [first, second] = await bodies;
-  expect(first).to.equal('xxxx');
-  expect(second).to.include('ECONNREFUSED');
-  expect(await service.process.ended(), service.process.output).to.equal(0);
-}
-
-/** The response has been ended before the signal, but its client starts to read only afterwards. */
-async function stopWithSlowClient(start: Start): Promise<void> {
-  const service = await start({ RESULT_SIZE: String(LARGE_SIZE) });
-  service.newSocket();
-  service.finishWork();
-  const response = service.request();
-  await response;
-  await service.signal();
-
-  expect((await bodyOf(response)).length).to.equal(LARGE_SIZE);
-  expect(await service.process.ended(limitToBeat(KEEP_ALIVE_MS)), service.process.output).to.equal(0);
-}
-
-describe('shutDownOnSignal', function () {
-  this.timeout(600_000);
-  const masters = useMasters(2, startServers);
-  const build = useRunningServices(masters);
-  const starts = new Map<string, Start>();
-
-  function startOf(name: string, work: Work): Start {
-    const start = starts.get(name) ?? build(work);
-    starts.set(name, start);
-    return start;
-  }
-
-  it('has a program here for each row of its table', () => {
+  it('has a program here for each row', () => {
     expect([...OPTIONS.keys()]).to.have.members([...Object.keys(WORK), ...NOT_INSTALLED]);
   });
 
@@ -122,47 +56,33 @@ describe('shutDownOnSignal', function () {
     }
   });
 
-  for (const [name, work] of SERVICES) {
-    describe(`with the options for ${name}`, () => {
-      it('exits if idle, finishes its work despite a doubled signal or a failed step, and leaves stuck work its lock', async () => {
-        const start = startOf(name, work);
-        await Promise.all([
-          stopIdle(start),
-          stopRunning(start, work, 'SIGINT', false),
-          stopRunning(start, work, 'SIGTERM', true),
-          stopStuck(start, work, false),
-        ]);
+  for (const [name, work] of Object.entries({ ...WORK, ...ENDLESS_WORK })) {
+    // Each worker of a cluster would answer its own first request at once, so spec/features has that service's clients.
+    if (work.protocol !== 'http' || work.processes !== undefined) {
+      it(`lets ${name} finish its work`, async () => {
+        const service = await build(work)({ DOUBLED: 'SIGINT' }, work.calls);
+        await interrupt(service);
+
+        await expectCleanExit(service, work.calls);
       });
+      continue;
+    }
 
-      if (work.protocol !== 'http') return;
-      it('finishes the requests of a busy client and a slow one, and leaves stuck work its lock after the client has gone', async () => {
-        const start = startOf(name, work);
-        await Promise.all([stopWithBusyClient(start), stopWithSlowClient(start), stopStuck(start, work, true)]);
-      });
-    });
-  }
+    it(`lets ${name} finish its work, despite a silent client, a busy one and a slow one`, async () => {
+      const service = await build(work)({ DOUBLED: 'SIGINT', FIRST_SIZE: String(LARGE_SIZE) });
+      service.newSocket();
+      const unread = service.request();
+      await unread;
+      await service.makeBusy(work.calls);
+      const agent = service.newAgent();
+      const [first, second] = [bodyOf(service.request(agent)), bodyOf(service.request(agent))];
+      await service.process.printed('called', work.calls + 1);
+      await interrupt(service);
 
-  // All services share one test, so that `node_timeout` has to pass only once. The queue has a server of its own.
-  for (const [state, fault] of [
-    ['down', 'kill'],
-    ['hung', 'pause'],
-  ] as const) {
-    it(`finishes the running work of each kind of service, and exits with 0, while Redis is ${state}`, async () => {
-      const variables = { NODE_TIMEOUT: '5000', QUEUE_PORT: String(masters[1]?.port) };
-      const idle: RunningService[] = [];
-      const busy: RunningService[] = [];
-      for (const [name, work] of SERVICES) {
-        const start = startOf(name, work);
-        const pair = await Promise.all([start(variables), start(variables, 1)]);
-        idle.push(pair[0]);
-        busy.push(pair[1]);
-      }
-      await masters[0]?.[fault]();
-      await Promise.all([...idle, ...busy].map((service) => service.signal()));
-      for (const service of busy) service.finishWork();
-
-      for (const { process } of [...idle, ...busy]) expect(await process.ended(), process.output).to.equal(0);
-      for (const service of busy) await expectWorkDone(service, 1);
+      expect(await first).to.equal('xxxx');
+      expect(await second).to.include('ECONNREFUSED');
+      expect((await bodyOf(unread)).length).to.equal(LARGE_SIZE);
+      await expectCleanExit(service, work.calls + 1);
     });
   }
 });

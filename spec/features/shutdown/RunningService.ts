@@ -1,11 +1,13 @@
-/** A program of shutdownWork.ts in a process of its own, with its clients. */
+/** A program that calls `shutDownOnSignal`, in a process of its own, with its clients. */
 import { Agent, get, type IncomingMessage } from 'node:http';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { text as readText } from 'node:stream/consumers';
+import { expect } from 'chai';
+import { useServices, type Service } from '../../repository/manual/Services';
 import type { Master } from '../../support/Master';
-import { useServices, type Service } from './Services';
-import { POSTLUDE, PRELUDE, type Work } from './shutdownWork';
+import { until } from '../../support/until';
+import { POSTLUDE, PRELUDE, type Work } from './programParts';
 
 const HOST = '127.0.0.1';
 
@@ -14,6 +16,9 @@ export const SHORT_DEADLINE = { DEADLINE: '500' };
 
 /** For a test that has to reach the drain, but not the deadline. */
 export const EARLY_DRAIN = { DEADLINE: '777', IS_PATIENT: 'yes' };
+
+/** The size of a body that is more than the kernel's buffers hold, so that the service is still sending after it has ended it. */
+export const LARGE_SIZE = 12_000_000;
 
 /** Resolves to the body of a response, or to the error that has prevented it. */
 export const bodyOf = (response: Promise<IncomingMessage>): Promise<string> => response.then(readText).catch(String);
@@ -67,6 +72,16 @@ export class RunningService {
     await this.process.printed('stopping', this.work.processes ?? 1);
   }
 
+  /** The primary of a cluster closes the port only when it has heard from every worker. */
+  async untilPortIsClosed(): Promise<void> {
+    const isRefused = (): Promise<boolean> =>
+      new Promise((resolve) => {
+        const socket = this.newSocket();
+        socket.on('error', () => resolve(true)).on('connect', () => (socket.destroy(), resolve(false)));
+      });
+    await until(isRefused, 'the port is closed');
+  }
+
   finishWork(): void {
     this.process.child.stdin.write('finish');
   }
@@ -82,6 +97,12 @@ export class RunningService {
   /** Waits for the exit, and returns its code and whether the key is still locked. */
   async outcome(withinMs?: number): Promise<readonly unknown[]> {
     return [await this.process.ended(withinMs), await this.isLocked()];
+  }
+
+  /** Checks that this many calls have finished under the lock, and that the requests of {@link makeBusy} were answered. */
+  async expectWorkDone(calls: number): Promise<void> {
+    expect(this.process.count('done with the lock'), this.process.output).to.equal(calls);
+    expect((await this.bodies).filter((body) => body !== 'xxxx')).to.deep.equal([]);
   }
 
   private payOverHttp2(): Promise<string> {
