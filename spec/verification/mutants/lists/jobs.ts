@@ -27,6 +27,14 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     title: 'counts from the start of the job',
   },
   {
+    bug: 'a job that blocks holds back its run marker, and so prolongs it',
+    file: 'lib/recipes/RunMarker.ts',
+    text: 'flushCommands(this.#session)',
+    replacement: 'void 0',
+    spec: 'spec/features/recipes/blocked-process.slow.spec.ts',
+    title: 'does not prolong the run marker of its job',
+  },
+  {
     bug: 'the end of a quarantine copies no run markers',
     file: 'lib/admission/Recovery.ts',
     text: 'if (!(await this.#copyFromPeers(survey))) return;',
