@@ -155,7 +155,8 @@ describe('Redlock on a Redis Cluster, next to hosts that run the redlock package
         return lock;
       }
     }
-    const extendingHost = (client = connect()): Redlock => new ExtendingRedlock([client], ONCE);
+    const extendingHost = (client = connect()): Redlock =>
+      new ExtendingRedlock([client], { ...ONCE, options: GENEROUS_TIMEOUTS });
 
     for (const [loss, cause] of Object.entries({
       'its release by force': (key: string): Promise<unknown> => quorumOnly.forceRelease(null, key),

@@ -107,14 +107,18 @@ for (const size of [1, 3]) {
 
     if (size > 1) return;
     describe('runs few commands @real-masters', () => {
-      /** Counts those within scripts too. The first call is left out, because it may load a script. */
-      async function countCommands(call: () => Promise<unknown>): Promise<number> {
-        await call();
+      /** Counts those within scripts too. */
+      async function countOnce(call: () => Promise<unknown>): Promise<number> {
         await masters[0]?.command('CONFIG', 'RESETSTAT');
         await call();
         const stats = String(await masters[0]?.command('INFO', 'commandstats'));
         const counts = [...stats.matchAll(/cmdstat_(?!config|info|ping|hello|client)\S+:calls=(\d+)/g)];
         return counts.reduce((sum, [, calls]) => sum + Number(calls), 0);
+      }
+
+      /** Takes the lowest count, because the first call may load a script, and a heartbeat can fall into any of them. */
+      async function countCommands(call: () => Promise<unknown>): Promise<number> {
+        return Math.min(await countOnce(call), await countOnce(call), await countOnce(call), await countOnce(call));
       }
 
       it('on a free or held mutex: no more than a lock and its release', async () => {

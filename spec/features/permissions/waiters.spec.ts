@@ -95,11 +95,14 @@ describe('A waiter', () => {
   ] as const) {
     it(`is notified once a user with ${title} has the rules that the warning names`, async () => {
       await setAclRules(rules);
-      const polling = await open(options);
-      await polling.acquireLock('123', 'key', LONG);
-      await thrownBy((await open(options)).acquireLock('123', 'key', LONG, 60), ConflictException, 'LOCK_TIMEOUT');
+      const holding = await open(options);
+      await acquireEverywhere(holding, servers);
+      // A call subscribes only if it has time left after its first attempt, so this one waits until it is closed.
+      const warned = await open(options);
+      void inBackground(warned.acquireLock('123', 'key', LONG, LONG));
       await until(() => warnings.some((text) => text.includes('SUBSCRIBE')), 'a warning is logged');
-      await polling.close();
+      await warned.close();
+      await holding.close();
       await until(() => existsOnNone(servers, 'key'), 'the key is free');
 
       const advised = warnings.find((text) => text.includes('SUBSCRIBE'))?.match(/(?<= )[+&~][\w|:*]+/g) ?? [];
