@@ -32,6 +32,15 @@ export interface Cell {
     | 'slow replies throughout';
 }
 
+/** A cell, and the seeds to run it with. */
+export interface CellRuns {
+  readonly cell: Cell;
+  readonly seeds: readonly number[];
+}
+
+/** Tune the library on other seeds, with `SEEDS=1,2,3`, or the committed results would flatter it. */
+export const SEEDS: readonly number[] = (process.env['SEEDS'] ?? '101,102,103').split(',').map(Number);
+
 const LOAD_PERCENTS = [20, 40, 60];
 const SPIKE: FleetEvent = { kind: 'spike', ms: 3_000 };
 const SLOW_HOLDER: FleetEvent = { kind: 'slow holder', ms: 5_000 };

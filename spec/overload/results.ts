@@ -24,10 +24,13 @@ export function readResults(): Results {
   );
 }
 
-export function writeResults(results: Results): void {
+/** @param names the cells of the table, in the order of their lines */
+export function writeResults(names: readonly string[], results: Results): void {
   const columns = (percents: readonly number[]): string => percents.map((each) => String(each).padStart(3)).join(' ');
-  const lines = [...results].map(
-    ([name, { judged, overall }]) => `${columns(judged)} | ${columns(overall)} | ${name}\n`,
-  );
+  const lines = names.map((name) => {
+    const percents = results.get(name);
+    if (percents === undefined) throw new Error(`results.txt is unchanged, because this cell has not run: ${name}`);
+    return `${columns(percents.judged)} | ${columns(percents.overall)} | ${name}\n`;
+  });
   writeFileSync(FILE, `% of judged | % of all    | cell\n${lines.join('')}`);
 }

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { describeCell, IDLE_CELLS, TYPICAL_CELL } from './cells';
+import { describeCell, IDLE_CELLS, SEEDS, TYPICAL_CELL } from './cells';
 import { useWorker } from './useWorker';
 
 describe('A simulated fleet whose calls keep arriving', () => {
@@ -7,7 +7,7 @@ describe('A simulated fleet whose calls keep arriving', () => {
 
   for (const cell of [TYPICAL_CELL, ...IDLE_CELLS]) {
     it(`keeps its locks and recovers after ${describeCell(cell)}`, async () => {
-      for (const { servedPercent, lostLocks } of await run(cell)) {
+      for (const { servedPercent, lostLocks } of await run({ cell, seeds: SEEDS })) {
         expect(lostLocks).to.equal(0);
         expect(servedPercent).to.be.at.least(cell === TYPICAL_CELL ? 98 : 100);
       }

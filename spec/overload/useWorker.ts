@@ -2,12 +2,12 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { forkTypescript } from '../support/typescript';
-import type { Cell } from './cells';
+import type { CellRuns } from './cells';
 import type { Burst } from './runBurst';
 import type { CellResult } from './runCell';
 
-/** Returns a function that runs a cell with each seed, or a burst. Call it in the body of a suite. */
-export function useWorker<Job extends Cell | Burst = Cell, Result = readonly CellResult[]>(): (
+/** Returns a function that runs a cell with each of its seeds, or a burst. Call it in the body of a suite. */
+export function useWorker<Job extends CellRuns | Burst = CellRuns, Result = readonly CellResult[]>(): (
   job: Job,
 ) => Promise<Result> {
   let worker: ChildProcess;

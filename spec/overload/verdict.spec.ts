@@ -1,42 +1,9 @@
-/**
- * Judges the committed results of the table. Any change in timing draws other random numbers, which can move a single
- * cell by dozens of percentage points. So the verdict is the mean over all seeds of a group of cells.
- */
+/** Judges the table that was last recorded, with all of its cells and seeds. */
 
 import { expect } from 'chai';
-import { type Cell, cells, describeCell, REPEATING_CELLS } from './cells';
+import { cells, describeCell } from './cells';
+import { expectFloors, GROUPS } from './floors';
 import { readResults } from './results';
-
-const isRepeating = (cell: Cell): boolean => REPEATING_CELLS.includes(cell);
-
-const isPlain = (cell: Cell, ...kinds: readonly Cell['event']['kind'][]): boolean =>
-  cell.variant === undefined && !isRepeating(cell) && kinds.includes(cell.event.kind);
-
-const isStalling = ({ event }: Cell): boolean => event.kind === 'repeated stall';
-
-const hasShortTtl = ({ variant }: Cell): boolean => variant === 'a TTL of 2 s';
-
-const isUnusual = (cell: Cell): boolean => cell.variant !== undefined && cell.masters > 1 && !hasShortTtl(cell);
-
-/** The floors are percentages of the judged calls, and of all calls from the start of the event. */
-type Group = readonly [name: string, judgedFloor: number, overallFloor: number, includes: (cell: Cell) => boolean];
-
-const GROUPS: readonly Group[] = [
-  ['a hang or a stop at up to 40%', 99.5, 80, (cell) => isPlain(cell, 'hang', 'stop') && cell.loadPercent <= 40],
-  ['a hang or a stop at 60%', 99, 83, (cell) => isPlain(cell, 'hang', 'stop') && cell.loadPercent > 40],
-  ['a spike', 95, 72, (cell) => isPlain(cell, 'spike')],
-  ['a slow holder', 97, 95, (cell) => isPlain(cell, 'slow holder')],
-  ['an event with an unusual workload', 92, 70, isUnusual],
-  ['an event among locks with a short TTL', 99, 50, hasShortTtl],
-  ['an event among 20 processes', 99, 82, ({ variant }) => variant === '20 processes'],
-  ['an event among callers that repeat single attempts', 99, 90, isRepeating],
-  ['the stalls of a busy master', 90, 90, (cell) => isStalling(cell) && cell.loadPercent > 0],
-  ['the stalls of an idle master', 100, 100, (cell) => isStalling(cell) && cell.loadPercent === 0],
-  ['the start of a steady delay', 100, 78, (cell) => isPlain(cell, 'steady delay')],
-  ['the start of a loop of slow commands', 85, 70, (cell) => isPlain(cell, 'loop of commands')],
-];
-
-const meanOf = (percents: readonly number[]): number => percents.reduce((sum, each) => sum + each) / percents.length;
 
 describe('The results of the overload table', () => {
   const results = readResults();
@@ -47,12 +14,15 @@ describe('The results of the overload table', () => {
     expect(GROUPS.flatMap(([, , , includes]) => all.filter(includes))).to.have.members([...all]);
   });
 
-  for (const [name, judgedFloor, overallFloor, includes] of GROUPS) {
+  for (const group of GROUPS) {
+    const [name, judgedFloor, overallFloor, includes] = group;
     it(`show that ${judgedFloor}% of the calls are served after ${name}, and ${overallFloor}% overall`, () => {
-      const percents = all.filter(includes).map((cell) => results.get(describeCell(cell)));
+      const names = all.filter(includes).map(describeCell);
 
-      expect(meanOf(percents.flatMap((each) => each?.judged ?? 0))).to.be.at.least(judgedFloor);
-      expect(meanOf(percents.flatMap((each) => each?.overall ?? 0))).to.be.at.least(overallFloor);
+      expectFloors(
+        group,
+        names.map((each) => results.get(each) ?? expect.fail(`${each} is not recorded`)),
+      );
     });
   }
 });
