@@ -63,11 +63,7 @@ export class Stragglers {
    *   rounds, this one waits for the stragglers, or the caller could be refused a free lock beside a leftover.
    * @returns the votes from which to pick the winner of the split, or null if the round waits for the stragglers
    */
-  async leaveOut(
-    votes: Votes,
-    kind: LockKind | undefined,
-    timeLeftMs: () => number,
-  ): Promise<readonly MasterVote[] | null> {
+  async leaveOut(votes: Votes, kind: LockKind, timeLeftMs: () => number): Promise<readonly MasterVote[] | null> {
     const sentMs = performance.now();
     const hasQuorumVoted = (): boolean => votes.count('granted') + votes.count('taken') >= this.quorum;
     await votes.waitUntil(() => hasQuorumVoted() || votes.currentVerdict !== null);
@@ -87,7 +83,7 @@ export class Stragglers {
     if (mayGrantSoon.length < this.quorum) return null;
     // A caller without a grant leaves the split to the others. If it deferred, it would come to ignore a winner that
     // still waits for a straggler. A reader does defer, because a writer that meets several readers gives up.
-    return votes.count('granted') > 0 || kind?.sharesKey ? nearVotes : [];
+    return votes.count('granted') > 0 || kind.sharesKey ? nearVotes : [];
   }
 
   /** Returns when the holder that this vote names was first met on its master, or Infinity if it names none. */
