@@ -3,11 +3,14 @@
  * makes a pipe non-blocking, and `writeSync` would then write only a part of a large text.
  */
 import { errorMonitor } from 'node:events';
+import type { Writable } from 'node:stream';
 import { settlesWithin } from '../../runtime/sleep';
 import { waitUntilWritten } from './waitUntilWritten';
 
 /** The errors of a write to a pipe or a socket whose reader has gone. */
 const READER_IS_GONE: ReadonlySet<unknown> = new Set(['EPIPE', 'ECONNRESET']);
+
+const outputStreams = (): readonly Writable[] => [process.stdout, process.stderr];
 
 const ignore = (): void => {};
 
@@ -16,7 +19,7 @@ const ignore = (): void => {};
  * other error, such as a full disk, keeps its usual effect, or work whose output is lost would seem to have succeeded.
  */
 export function tolerateMissingReaders(): void {
-  for (const stream of [process.stdout, process.stderr]) {
+  for (const stream of outputStreams()) {
     stream.on(errorMonitor, ({ code }: NodeJS.ErrnoException) => {
       if (READER_IS_GONE.has(code)) stream.once('error', ignore);
     });
@@ -29,6 +32,6 @@ export function tolerateMissingReaders(): void {
  */
 export async function flushOutput(limitMs: number): Promise<void> {
   process.on('uncaughtException', ignore);
-  await settlesWithin(waitUntilWritten([process.stdout, process.stderr]), limitMs);
+  await settlesWithin(waitUntilWritten(outputStreams()), limitMs);
   process.off('uncaughtException', ignore);
 }
