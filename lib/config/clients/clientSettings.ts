@@ -5,6 +5,7 @@
 import dns from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { configError, USE_REDIS_URI } from '../../contract/configErrors';
+import { hasMethod } from '../../contract/hasMethod';
 import { formatHostAndPort, type HostAndPort } from '../MasterEndpoint';
 import { URI_SCHEME_PATTERN, parseUri } from '../uri/redisUri';
 import { isSentinelClient, sentinelOptions } from './sentinelClient';
@@ -124,9 +125,6 @@ interface ClusterNodeEntry {
 
 export const isCluster = (client: object): boolean =>
   (client as { readonly isCluster?: boolean }).isCluster === true || 'slots' in client;
-
-const hasMethod = (client: object, method: string): boolean =>
-  typeof (client as Readonly<Record<string, unknown>>)[method] === 'function';
 
 /**
  * Rejects a client whose address cannot be determined, because the lock has to open its own connection to that address.
