@@ -69,8 +69,8 @@ export class ServerCloser {
   }
 
   /**
-   * Finishes the requests that have arrived late, and ignores all further input. The lock has closed, so the work of a
-   * further message would fail, and an unhandled rejection would skip `cleanUp`. Pausing a socket is not enough,
+   * Finishes the requests that have arrived late, and ignores all further input. The work of a further message would
+   * fail once the lock has closed, and an unhandled rejection would skip `cleanUp`. Pausing a socket is not enough,
    * because a WebSocket library reads what is left in it when it closes.
    */
   async discardInput(): Promise<void> {

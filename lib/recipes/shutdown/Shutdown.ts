@@ -83,18 +83,16 @@ export class Shutdown {
     stoppingController().abort();
     await this.#runTogether(this.#stops);
     hasHadWork ||= areInUse(this.#locks);
-    // `close` fails the calls that still wait. They get half of the remaining time, and their work the other half.
-    await this.#runTogether([{ name: 'the calls that use a lock', run: () => this.#serveCalls() }]);
-    // If possible, the answers of that work leave while the lock is open, because a WebSocket's timers may still use
-    // it.
-    if (hasHadWork && !areInUse(this.#locks)) await this.#runOnServers((closer) => this.#waitForAnswers(closer));
+    await this.#serveCalls();
+    if (hasHadWork && !areInUse(this.#locks)) {
+      // A WebSocket's timers run until it is disconnected. If the lock had closed by then, they would fail, and an
+      // unhandled rejection would skip `cleanUp`. What they start meanwhile is served like any other call.
+      await this.#disconnect(true);
+      await this.#serveCalls();
+    }
     const hasLateWork = areInUse(this.#locks);
     await this.#runTogether([...this.#locks].map((lock) => ({ name: 'the drain', run: () => drain(lock) })));
-    await this.#runOnServers(async (closer) => {
-      await closer.discardInput();
-      if (hasLateWork) await this.#waitForAnswers(closer);
-      closer.disconnect();
-    });
+    await this.#disconnect(hasLateWork);
     for (let step = this.#cleanUps.shift(); step !== undefined; step = this.#cleanUps.shift())
       await this.#runTogether([step]);
     // All work has finished, so a reader that is still behind at the deadline does not make the shutdown a failure.
@@ -108,19 +106,24 @@ export class Shutdown {
     return Math.max(0, this.#endMs - performance.now());
   }
 
-  async #serveCalls(): Promise<void> {
-    await settlesWithin(waitUntilUnused(this.#locks), this.#remainingMs() / 2);
-    if (hasWaitingCalls(this.#locks))
-      console.error(`The shutdown cancels the calls that still wait for a lock. ${describeLocksInUse(this.#locks)}`);
+  /** `close` fails the calls that still wait. They get half of the remaining time, and their work the other half. */
+  #serveCalls(): Promise<void> {
+    const run = async (): Promise<void> => {
+      await settlesWithin(waitUntilUnused(this.#locks), this.#remainingMs() / 2);
+      if (hasWaitingCalls(this.#locks))
+        console.error(`The shutdown cancels the calls that still wait for a lock. ${describeLocksInUse(this.#locks)}`);
+    };
+    return this.#runTogether([{ name: 'the calls that use a lock', run }]);
   }
 
-  /** The last answers get half of the remaining time, and `cleanUp` the other half. */
-  #waitForAnswers(closer: ServerCloser): Promise<boolean> {
-    return settlesWithin(closer.waitForAnswers(), this.#remainingMs() / 2);
-  }
-
-  #runOnServers(run: (closer: ServerCloser) => Promise<unknown>): Promise<void> {
-    return this.#runTogether(this.#servers.map(({ name, closer }) => ({ name, run: () => run(closer) })));
+  /** @param waitsForAnswers whether holders have just finished. Their answers get half of the remaining time */
+  #disconnect(waitsForAnswers: boolean): Promise<void> {
+    const disconnect = async (closer: ServerCloser): Promise<void> => {
+      await closer.discardInput();
+      if (waitsForAnswers) await settlesWithin(closer.waitForAnswers(), this.#remainingMs() / 2);
+      closer.disconnect();
+    };
+    return this.#runTogether(this.#servers.map(({ name, closer }) => ({ name, run: () => disconnect(closer) })));
   }
 
   /** Also waits for the entries of `stop` that are added meanwhile. */

@@ -166,6 +166,26 @@ describe('During a shutdown,', function () {
     });
   }
 
+  it('a message starts no work during the wait for answers, but the work of a timer is finished', async () => {
+    const { service, client, answer } = await startWebSocket(
+      'ws',
+      `${REPORT_RESPONSES} ${SLOW_COMPRESSION}
+      process.on('SIGUSR2', () => sleep(100).then(() => sockets.clients.forEach((socket) => socket._socket.destroy())));
+      awaited.then(async () => {
+        console.log('waiting for the answer');
+        await lock.mutex(KEY + ' debit').withLock(() => once([...sockets.clients][0], 'close').then(() => sleep(50)));
+        await lock.mutex(KEY + ' credit').withLock(() => console.log('credited'));
+      });`,
+    );
+    await finishLast(service);
+    await Promise.all([answer, service.process.printed('waiting for the answer')]);
+    client.send('pay');
+    service.process.child.kill('SIGUSR2');
+
+    expect(await service.process.ended(), service.process.output).to.equal(0);
+    expect([service.process.count('called'), service.process.count('credited')]).to.deep.equal([1, 1]);
+  });
+
   const REPORT_WAIT = `
     responsesFinished.then(() => {
       const { setTimeout: start } = globalThis;

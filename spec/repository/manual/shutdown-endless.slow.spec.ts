@@ -1,4 +1,5 @@
 /** Runs each remedy of docs/shutdown.md for work that does not end by itself. */
+import { once } from 'node:events';
 import { expect } from 'chai';
 import { LOCK_OPTIONS, serverWith } from '../../features/shutdown/programParts';
 import { bodyOf, EARLY_DRAIN, SHORT_DEADLINE, useRunningServices } from '../../features/shutdown/RunningService';
@@ -253,6 +254,26 @@ describe('Work that does not end by itself:', function () {
 
     expect(await plain.outcome()).to.deep.equal([0, false]);
     expect(await remedied.outcome()).to.deep.equal([1, false]);
+  });
+
+  itOfRow('An export', 'seems to succeed, unless it uses a pipeline', async (remedy) => {
+    const start = build(`
+      import { pipeline } from 'node:stream/promises';
+      const rows = ['first', 'second'];
+      async function exportRows() {
+        if (REMEDY) await ${remedy};
+        else for (const row of rows) await sleep(10, process.stdout.write(row));
+      }
+      shutDownOnSignal(lock, { stop: [() => lock.mutex(KEY).withLock(exportRows)] });`);
+    const [plain, remedied] = await Promise.all([start(), start(WITH_REMEDY)]);
+    for (const { child } of [plain.process, remedied.process]) {
+      await once(child.stdout.destroy(), 'close');
+      child.kill('SIGINT');
+    }
+
+    expect(await plain.outcome(), plain.process.output).to.deep.equal([0, false]);
+    expect(await remedied.outcome()).to.deep.equal([1, false]);
+    expect(remedied.process.output).to.match(/continues after an error.*EPIPE/);
   });
 
   itOfRow('Telemetry', 'loses its last batch, unless cleanUp flushes it', async (remedy) => {
