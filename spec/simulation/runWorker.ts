@@ -1,7 +1,6 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { EARLY_FORMAT_2, bundleOf } from '../upgrades/releasedVersions';
 import { bundle } from '../support/typescript';
 
 /**
@@ -14,10 +13,8 @@ export function runWorker(
   task: readonly string[],
   onMessage: (message: WorkerMessage) => void,
 ): Promise<number | null> {
-  const env = { ...process.env, EARLY_FORMAT_2_BUNDLE: bundleOf(EARLY_FORMAT_2, 'lock/Session') };
   const child = spawn(process.execPath, [LARGE_YOUNG_GENERATION, bundle(WORKER), ...task], {
     stdio: ['ignore', 'pipe', 'inherit'],
-    env,
   });
   createInterface(child.stdout).on('line', (line) => onMessage(JSON.parse(line) as WorkerMessage));
   return new Promise((resolve) => child.once('close', resolve));

@@ -183,8 +183,8 @@ export const VECTOR_FAULTS: readonly DeliberateFault[] = [
     name: 'a copy to a promoted replica also counts for another membership',
     leadsTo: ['two holders'],
     masters: 3,
-    // Client 0 runs a release that does not know crash vectors.
-    applications: [{ ...PLAIN, isEarlyFormat2: true }, PLAIN, PLAIN],
+    // Client 0 has other names for the same servers, so it does not read the notes of the other clients.
+    applications: [{ ...PLAIN, alias: 'n' }, PLAIN, PLAIN],
     steps: [
       { afterMs: 3000, kind: 'replace-server', master: 0, isPromoted: true, lagMs: 0, ms: 15_000 },
       { afterMs: 1, kind: 'reset', client: 1, master: 0 },

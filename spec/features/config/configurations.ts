@@ -77,8 +77,7 @@ const shared = async (options: Settings, create: (options: Settings) => object):
 
 const dropIn = (clients: readonly object[], settings?: Settings): Arguments => ({ clients, settings });
 
-/** These work on `BEFORE_SHARED_STATE` and on the last release. */
-export const WORKS_ON_BOTH: readonly Row[] = [
+export const CONFIGURATIONS: readonly Row[] = [
   ['the basic options of ioredis', 'auth/2/', (s) => [{ ...s.auth, password, db: 2, family: 4 }]],
   [
     'the defaults of ioredis, spelled out',
@@ -449,10 +448,6 @@ export const WORKS_ON_BOTH: readonly Row[] = [
         lockTtls: { orders: 5000 },
       }),
   ],
-];
-
-/** These work on the last release, and `BEFORE_SHARED_STATE` refuses them. */
-export const WORKS_ON_LAST: readonly Row[] = [
   ['unverified TLS in the second argument', 'tls/0/', (s) => [s.tlsUrl, { tls: { rejectUnauthorized: false } }]],
   [
     'the password key of redis 3',

@@ -1,4 +1,4 @@
-/** Takes a lock with each configuration of a table, on two releases and on the current code. */
+/** Takes a lock with each configuration of a table, on the last release and on the current code. */
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -13,17 +13,8 @@ import { GENEROUS_TIMEOUTS, LONG } from '../../support/locks';
 import { RedisServer } from '../../support/RedisServer';
 import { removeFolder } from '../../support/removeFolder';
 import { SentinelServer } from '../../support/SentinelServer';
-import { BEFORE_SHARED_STATE, LAST_RELEASE, releasedVersion } from '../../upgrades/releasedVersions';
-import {
-  type Arguments,
-  CA_FILE,
-  PASSWORD,
-  type Row,
-  type Servers,
-  setupOf,
-  WORKS_ON_BOTH,
-  WORKS_ON_LAST,
-} from './configurations';
+import { lastRelease } from '../../upgrades/releasedVersions';
+import { type Arguments, CA_FILE, CONFIGURATIONS, PASSWORD, type Row, type Servers, setupOf } from './configurations';
 
 type Library = typeof current;
 
@@ -34,12 +25,6 @@ interface Client {
   disconnect?(): unknown;
   end?(flush: boolean): unknown;
 }
-
-const RELEASES = [BEFORE_SHARED_STATE, LAST_RELEASE] as const;
-const GROUPS: readonly (readonly [title: string, rows: readonly Row[], worksOn: readonly string[]])[] = [
-  ['that works on both releases', WORKS_ON_BOTH, RELEASES],
-  ['that works only on the last release', WORKS_ON_LAST, [LAST_RELEASE]],
-];
 
 /** Adds the timeouts to the options, wherever the configuration has those. */
 function withTimeouts(config: unknown, options?: object): [unknown, object?] {
@@ -154,19 +139,11 @@ describe('A configuration', () => {
     return isThere ? place : places.join();
   }
 
-  for (const [group, rows, worksOn] of GROUPS) {
-    describe(group, () => {
-      for (const row of rows) {
-        const [title, place] = row;
-        it(`locks in ${place} with ${title}`, async () => {
-          for (const commit of RELEASES) {
-            const outcome = await outcomeOf(releasedVersion(commit), row);
-            if (worksOn.includes(commit)) expect(outcome, commit).to.equal(place);
-            else expect(outcome, commit).to.match(/^failed: /);
-          }
-          expect(await outcomeOf(current, row)).to.equal(place);
-        });
-      }
+  for (const row of CONFIGURATIONS) {
+    const [title, place] = row;
+    it(`locks in ${place} with ${title}`, async () => {
+      expect(await outcomeOf(lastRelease(), row), 'the last release').to.equal(place);
+      expect(await outcomeOf(current, row)).to.equal(place);
     });
   }
 });

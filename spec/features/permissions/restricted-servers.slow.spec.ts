@@ -10,7 +10,6 @@ import { untilReady } from '../../support/readiness';
 import { RedisServer } from '../../support/RedisServer';
 import { RestrictedServer, startOneNodeCluster } from '../../support/RestrictedServer';
 import { until } from '../../support/until';
-import { BEFORE_SHARED_STATE, releasedVersion } from '../../upgrades/releasedVersions';
 
 interface Server {
   readonly host: string;
@@ -132,25 +131,6 @@ describe('A server that restricts scripts', () => {
       expect(await server?.command('KEYS', '*prices*')).to.deep.equal([]);
     });
   });
-
-  for (const [title, startOne] of [
-    ['one slot', sameSlot],
-    ['one shard', sharded],
-  ] as const) {
-    it(`to ${title} lets this version and an older one exclude each other`, async () => {
-      const config = configOf(await start(1, startOne), '{locks}');
-      const released = new (releasedVersion(BEFORE_SHARED_STATE).RedisLock)();
-      try {
-        released.configure(config);
-        await released.open(null);
-        const current = await open(config);
-        await LOCK_USES.mutex(released, current);
-        await LOCK_USES.mutex(current, released);
-      } finally {
-        await released.close(null);
-      }
-    });
-  }
 
   it('is refused if it is Garnet', async () => {
     const info = 'garnet_version:1.0.0\r\n';

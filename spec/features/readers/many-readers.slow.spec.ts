@@ -2,9 +2,8 @@ import { expect } from 'chai';
 import type { Lease, RedisLock } from '../../../lib';
 import { ACQUIRE_MUTEX } from '../../../lib/protocol/lockKinds';
 import { tokenFactory } from '../../../lib/protocol/token';
-import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../../support/locks';
+import { addressesOf, LONG, useLocks, useMasters } from '../../support/locks';
 import { until } from '../../support/until';
-import { EARLY_FORMAT_2, COMMITS, releasedVersion } from '../../upgrades/releasedVersions';
 
 const TTL_MS = LONG;
 const SHARED = { shared: true, timeout: TTL_MS } as const;
@@ -26,20 +25,6 @@ describe('Many readers of a key', () => {
     (await Promise.all(masters.map((master) => master.command(...(command as [string]))))).flat();
   const areIndexed = async (): Promise<boolean> =>
     (await onAll('HGET', INDEX, 'longest')).every((proof) => typeof proof === 'string' && proof !== '');
-  const withRelease = async (
-    commit: (typeof COMMITS)[number],
-    use: (released: InstanceType<ReturnType<typeof releasedVersion>['RedisLock']>) => Promise<void>,
-  ): Promise<void> => {
-    const ReleasedRedisLock = releasedVersion(commit).RedisLock;
-    const released = new ReleasedRedisLock();
-    released.configure({ connections: connections(), options: GENEROUS_TIMEOUTS });
-    await released.open(null);
-    try {
-      await use(released);
-    } finally {
-      await released.close(null);
-    }
-  };
 
   it('get a new holder fingerprint whenever one reader replaces another', async () => {
     const lock = await open();
@@ -127,37 +112,4 @@ describe('Many readers of a key', () => {
     await Promise.all(leases.map((lease) => lease.release()));
     expect(await lock.tryAcquireLock(null, 'prices', TTL_MS)).to.equal(true);
   });
-
-  for (const commit of COMMITS) {
-    it(`keep out a writer of version ${commit}`, () =>
-      withRelease(commit, async (released) => {
-        const leases = await fill(await open());
-        for (const lease of leases) {
-          expect(await released.tryAcquireLock(null, 'prices', TTL_MS)).to.equal(false);
-          await lease.release();
-        }
-        expect(await released.tryAcquireLock(null, 'prices', TTL_MS)).to.equal(true);
-        await released.releaseLock(null, 'prices');
-      }));
-  }
-
-  it('share the key with readers of early format 2, and keep out the writers of both versions', () =>
-    withRelease(EARLY_FORMAT_2, async (released) => {
-      const [lock, writer] = [await open(), await open()];
-      const leases = [...(await fill(lock))];
-      const theirs = [];
-      for (let count = 0; count < 5; count += 1) {
-        theirs.push(await released.acquireLease(null, 'prices', TTL_MS, SHARED));
-        await leases[count]?.extend(TTL_MS);
-        await theirs[0]?.extend(TTL_MS);
-      }
-      expect(await holders(lock)).to.equal(READERS + 5);
-      for (const lease of theirs.slice(1)) await lease.release();
-      for (const lease of leases.splice(0, READERS - 1)) await lease.release();
-      await theirs[0]?.release();
-      expect(await released.tryAcquireLock(null, 'prices', TTL_MS)).to.equal(false);
-      expect(await writer.tryAcquireLock(null, 'prices', TTL_MS)).to.equal(false);
-      await leases[0]?.release();
-      expect(await released.tryAcquireLock(null, 'prices', TTL_MS)).to.equal(true);
-    }));
 });

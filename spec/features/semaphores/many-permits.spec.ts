@@ -2,9 +2,8 @@ import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
 import { EXHAUSTED_INFIX } from '../../../lib/protocol/constants';
 import { permitKey } from '../../../lib/protocol/lockKinds';
-import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../../support/locks';
+import { LONG, useLocks, useMasters } from '../../support/locks';
 import { until } from '../../support/until';
-import { EARLY_FORMAT_2, releasedVersion } from '../../upgrades/releasedVersions';
 
 const TTL_MS = LONG;
 const PERMITS = 60;
@@ -80,28 +79,5 @@ describe('A semaphore with many permits', () => {
     for (const name of names) await lock.releaseLock(null, name);
 
     await Promise.all(waiting);
-  });
-
-  it('shares its limit with holders that run an earlier release', async () => {
-    const ReleasedRedisLock = releasedVersion(EARLY_FORMAT_2).RedisLock;
-    const released = new ReleasedRedisLock();
-    released.configure({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
-    await released.open(null);
-    try {
-      const lock = await open();
-      const theirs = await Promise.all(
-        Array.from({ length: PERMITS / 2 }, () => released.acquireLease(null, 'uploads', TTL_MS, WAIT_FOR_PERMIT)),
-      );
-      await fill(lock, PERMITS / 2);
-      expect(await attempt(lock)).to.equal(null);
-      expect(await released.tryAcquireLease(null, 'uploads', TTL_MS, { places: PERMITS })).to.equal(null);
-      await Promise.all(theirs.map((lease) => lease.release()));
-
-      await until(async () => (await attempt(lock)) !== null, 'a released permit is granted');
-      await fill(lock, PERMITS / 2 - 1);
-      expect(await attempt(lock)).to.equal(null);
-    } finally {
-      await released.close(null);
-    }
   });
 });

@@ -27,21 +27,12 @@ function describeNetwork({ latencyMs, regions }: Schedule): string {
   return regions === undefined ? `latency about ${latencyMs} ms` : `in the regions ${JSON.stringify(regions)}`;
 }
 
-function describeApplication({
-  keyPrefix,
-  keyHead,
-  alias,
-  masters,
-  hasRestrictedUser,
-  user,
-  isEarlyFormat2,
-}: Application): string {
+function describeApplication({ keyPrefix, keyHead, alias, masters, hasRestrictedUser, user }: Application): string {
   const membership =
     masters === null ? `the main membership as ${alias}0, ...` : masters.map((number) => alias + number).join(', ');
   const name = user === undefined ? '' : `, as the ACL user ${user.name}`;
   const restriction = hasRestrictedUser ? ', with an ACL user for these keys only' : '';
-  const version = isEarlyFormat2 === true ? ', running early format 2' : '';
-  return `on ${membership}; key_prefix '${keyPrefix}', keys '${keyHead}...'${name}${restriction}${version}`;
+  return `on ${membership}; key_prefix '${keyPrefix}', keys '${keyHead}...'${name}${restriction}`;
 }
 
 function describeStep(step: Step, { masters, clients, applications = [] }: Schedule): string {

@@ -40,20 +40,9 @@ const OTHER_MEMBERSHIPS = ['0 5 6', '1 5', '0 1 5 6 7'].flatMap((numbers): reado
 });
 
 /** The overlapping memberships of a service that is changing its masters. All of them compete for the same lock. */
-const OVERLAPPING_MEMBERSHIPS = ['0 1 2', '0 1 5', '0 1 2 5', '0 1 2 5 6'].flatMap(
-  (numbers, number): readonly Application[] => {
-    const application = { ...PLAIN, keyHead: 'p:', masters: numbers.split(' ').map(Number) };
-    // Early format 2 does not protect a membership change, so only one membership runs it.
-    return [application, { ...application, isEarlyFormat2: number === 0 }];
-  },
-);
-
-/** A rolling update of the library. */
-const VERSIONS: readonly Application[] = [
-  { ...PLAIN, keyHead: 'p:' },
-  { ...PLAIN, keyHead: 'p:', isEarlyFormat2: true },
-  { ...PLAIN, keyPrefix: 'p:', isEarlyFormat2: true },
-];
+const OVERLAPPING_MEMBERSHIPS = ['0 1 2', '0 1 5', '0 1 2 5', '0 1 2 5 6'].map((numbers): Application => {
+  return { ...PLAIN, keyHead: 'p:', masters: numbers.split(' ').map(Number) };
+});
 
 /** Each application twice, once with each alias of the servers. */
 function withBothAliases(applications: readonly Application[]): readonly Application[] {
@@ -269,8 +258,6 @@ export const SHARED = {
   'acl users': visits(losses, withBothAliases(ACL_USERS)),
   'other memberships': visits(losses, [...ALIASES, ...OTHER_MEMBERSHIPS]),
   neighbours,
-  versions: visits(losses, VERSIONS),
-  'versions and membership changes': visits(changes([45_000]), VERSIONS),
   'overlapping memberships': visits(shortCut, OVERLAPPING_MEMBERSHIPS),
   'slow membership changes': visits(changes([45_000]), PREFIXES),
   'rapid membership changes': visits(changes([500, 3000]), PREFIXES),

@@ -7,7 +7,7 @@
 export interface MembershipScenario {
   /** The membership that has long been in use, or empty if all masters are new. */
   readonly first: string;
-  /** The membership of each process. A leading `~` marks a process that writes early format 2. */
+  /** The membership of each process. */
   readonly processes: readonly string[];
   /**
    * Each process starts only once the previous one can vote, and the first membership is dropped within a guard period.

@@ -171,8 +171,7 @@ function toEntry(record: MasterRecord, membership: Membership, bit: number): Mem
     size: membership.members.length,
     status: (record.admitted & bit) !== 0 ? 'admitted' : inactiveStatus,
     founders: record.founders.filter((pair) => pair.startsWith(prefix)).map((pair) => pair.slice(prefix.length)),
-    // Early format 2 does not record the members.
-    members: membership.id.startsWith('~') ? EMPTY_ENTRY.members : membership.members,
+    members: membership.members,
     copiedInto: (record.copied & bit) !== 0 ? record.incarnation : EMPTY_ENTRY.copiedInto,
   };
 }

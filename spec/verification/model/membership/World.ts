@@ -37,13 +37,11 @@ export class World {
     readonly disabledRules: readonly MembershipRule[],
   ) {
     const { first, processes } = scenario;
-    const letters = processes.map((spec) => spec.replace('~', ''));
-    const names = [...new Set([first, ...letters])].filter((name) => name !== '');
+    const names = [...new Set([first, ...processes])].filter((name) => name !== '');
     this.#memberships = names.map((name) => {
-      const id = processes.includes(`~${name}`) ? `~${name}` : name;
       return {
-        id,
-        prefixScopedId: id,
+        id: name,
+        prefixScopedId: name,
         legacyId: '',
         legacyPrefixScopedId: '',
         keyPrefix: '',
@@ -51,7 +49,7 @@ export class World {
         guardMs: 0,
       };
     });
-    this.processes = letters.map((name, p) => {
+    this.processes = processes.map((name, p) => {
       const index = names.indexOf(name);
       const memberIndices = [...name].map(memberIndexOf);
       const membership = this.#memberships[index] as Membership;
@@ -126,10 +124,10 @@ export class World {
     const records = Array.from({ length: this.masterCount }, (_, member) => {
       return state.read(p, member) === 0 ? null : this.#record(state.read(p, member));
     });
-    // Like a single master, early format 2 has neither joint quorums nor copies for overlapping memberships.
-    const isEarlyFormat2 = this.scenario.processes[p]?.startsWith('~') === true;
-    const disabledRules: readonly MembershipRule[] =
-      isEarlyFormat2 || isSingle ? [...this.disabledRules, 'joint-quorum', 'cover-overlapping'] : this.disabledRules;
+    // A single master has neither joint quorums nor copies for overlapping memberships.
+    const disabledRules: readonly MembershipRule[] = isSingle
+      ? [...this.disabledRules, 'joint-quorum', 'cover-overlapping']
+      : this.disabledRules;
     const view = new View(membership, this.#memberships, records, wasSeenActive, disabledRules);
     this.#views.set(key, view);
     return view;

@@ -43,7 +43,6 @@ export const SMALL_MEMBERSHIP_CASES: readonly Case[] = [
   safe('a replaced master and a partition', { cuts: 1 }),
   safe('a replaced master that comes back to its membership', from('ABC', 'ABD', 'ABC')),
   safe('a replaced master, and a membership with other addresses', { ...from('abc', 'ABD'), cuts: 1 }),
-  safe('a replaced master, and a process of early format 2', { processes: ['~ABC', 'ABD'], cuts: 1 }),
   safe('two masters that are replaced in a row', { ...IN_A_ROW, ...GUARD }),
   safe('one of two masters that is replaced', { ...from('AB', 'AC'), cuts: 1, guards: 2 }),
   safe('one of two masters that is replaced, and releases', { ...from('AB', 'AC'), ...RELEASES, guards: 2 }),

@@ -39,7 +39,7 @@ export class ClientSteps {
     const client = state.clients[c]?.phase === Phase.idle ? this.#startRound(state, c) : (state.clients[c] as Client);
     const server = serverOf(state, s);
     const membership = this.#membershipOf(c);
-    const hasProof = protocol.knowsVectors(membership) && entryOf(state, s, membership).isAdmitted;
+    const hasProof = entryOf(state, s, membership).isAdmitted;
     const known = hasProof ? merge(client.known, this.#provenVector(state, c, s)) : client.known;
     if (hasProof && protocol.follows('leave-superseded') && isSuperseded(state, s, membership, known)) return;
     // A vote stops counting when the client learns of another ballot for its master.

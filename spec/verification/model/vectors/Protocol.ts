@@ -26,8 +26,4 @@ export class Protocol {
   follows(rule: VectorRule): boolean {
     return !this.disabledRules.includes(rule);
   }
-
-  knowsVectors(membership: number): boolean {
-    return membership === 0 || this.scenario.secondMembership !== 'legacy';
-  }
 }

@@ -19,7 +19,7 @@ export class RecoverySteps {
       // A process has one connection per master.
       const used = membersOf(recoverer.noted | recoverer.copied);
       if (used.some((peer) => peer !== s && serverOf(state, peer).master === master)) continue;
-      if (this.protocol.knowsVectors(membership) && !has(recoverer.noted, s)) this.#addNote(state, r, s, emit);
+      if (!has(recoverer.noted, s)) this.#addNote(state, r, s, emit);
       if (this.#mayCopy(state, recoverer, s)) this.#addCopy(state, r, s, emit);
     }
     if (!serverOf(state, target).isUp || entryOf(state, target, membership).isAdmitted) return;
@@ -31,14 +31,12 @@ export class RecoverySteps {
     const { memberships, scenario, sources } = this.protocol;
     // A copy cannot begin until the bootstrap has admitted its sources.
     if (scenario.isNew && state.servers.filter(({ entries }) => entries[0]?.isAdmitted).length < sources) return;
-    for (const [target, { isUp, isPromoted }] of state.servers.entries()) {
+    for (const [target, { isUp }] of state.servers.entries()) {
       const hasWaited =
         scenario.usesShortcut && state.clients.every((client) => !isInRound(client) || client.serversAtStart > target);
       for (const membership of memberships) {
         const { isAdmitted, vector: known } = entryOf(state, target, membership);
-        const mayStart = this.protocol.knowsVectors(membership)
-          ? ballotOf(state, target, membership) !== NO_BALLOT
-          : hasWaited && !isPromoted;
+        const mayStart = ballotOf(state, target, membership) !== NO_BALLOT;
         // A second process on the same entry would only add notes and locks, as one that has crashed does.
         const isTaken = state.recoverers.some((peer) => peer.target === target && peer.membership === membership);
         if (!isUp || isAdmitted || !mayStart || isTaken) continue;
@@ -58,7 +56,7 @@ export class RecoverySteps {
   #mayCopy(state: VectorState, { membership, noted, copied }: Recoverer, s: number): boolean {
     const { protocol } = this;
     if (has(copied, s) || !entryOf(state, s, membership).isAdmitted) return false;
-    if (!protocol.knowsVectors(membership) || !protocol.follows('note-before-copy')) return true;
+    if (!protocol.follows('note-before-copy')) return true;
     return has(noted, s) && (membersOf(noted).length >= protocol.sources || !protocol.follows('note-all-before-copy'));
   }
 
@@ -82,7 +80,7 @@ export class RecoverySteps {
     const { protocol } = this;
     const recoverer = state.recoverers[r] as Recoverer;
     const { target, membership, known, noted, copied } = recoverer;
-    const sources = membersOf(protocol.knowsVectors(membership) ? copied & noted : copied);
+    const sources = membersOf(copied & noted);
     if (sources.filter((s) => this.#isValidSource(state, s, membership, known)).length < protocol.sources) return;
     const hasFencingToken = recoverer.hasFencingToken && protocol.follows('copy-fencing-token');
     const next = finish(state, r, protocol.follows('inherit'), hasFencingToken);

@@ -14,7 +14,6 @@ export class ServerSteps {
       if (!isUp) continue;
       if (state.losses < scenario.losses) this.#addLosses(state, s, emit);
       for (const membership of memberships) {
-        if (!this.protocol.knowsVectors(membership)) continue;
         if (ballotOf(state, s, membership) === NO_BALLOT) this.#addBallots(state, s, membership, emit);
         if (scenario.spreadsVectors) addHeartbeats(state, s, membership, emit);
       }

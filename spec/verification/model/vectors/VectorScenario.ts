@@ -13,11 +13,8 @@ export interface VectorScenario {
   readonly expiresEntries: boolean;
   /** How many processes may be recovering a server at once. Each may crash at any step. */
   readonly recoverers: number;
-  /**
-   * The membership of client 1. Another one has the same masters as that of client 0. A `legacy` membership does not
-   * know crash vectors: it waits for the round limit before a copy, and never copies to a promoted replica.
-   */
-  readonly secondMembership: 'same' | 'other' | 'legacy';
+  /** The membership of client 1. Another one has the same masters as that of client 0. */
+  readonly secondMembership: 'same' | 'other';
   /** Whether a server may be admitted for one membership because the copy covers the other one too. */
   readonly usesShortcut: boolean;
   /** Whether the masters are new, so that the search includes the bootstrap. */

@@ -27,7 +27,6 @@ const TOKEN_VOTES: Events = { extension: 'token only', keepsLocks: true, replace
 const TOKEN_VOTES_TWICE: Events = { ...TOKEN_VOTES, losses: 2, replacements: ['restart'], order: 'during extension' };
 const TWO_MEMBERSHIPS: Events = { secondMembership: 'other' };
 const SHORTCUT: Events = { ...TWO_MEMBERSHIPS, usesShortcut: true, replacements: ['restart', 'promotion'] };
-const LEGACY: Events = { ...SHORTCUT, secondMembership: 'legacy' };
 const BOOTSTRAP: Events = { isNew: true, replacements: ['restart', 'move'], order: 'recovery first' };
 const RACING_BOOTSTRAPS: Events = { ...BOOTSTRAP, hasRacingBootstraps: true };
 const SLOW_CLOCK: Events = { ...BOOTSTRAP, hasSlowClocks: true };
@@ -41,7 +40,7 @@ export const SMALL_VECTOR_CASES: readonly Case[] = [
   safe('a quarantine', QUARANTINE),
   safe('two quarantines before the clients start', { ...QUARANTINE, ...TWO_MOVES }),
   safe('two restarts while a lock is extended', TOKEN_VOTES_TWICE),
-  safe('a membership that does not know vectors', LEGACY),
+  safe('a restart or a promotion while another membership is active', SHORTCUT),
   safe('bootstraps that race with the clients', { ...RACING_BOOTSTRAPS, losses: 0, order: 'any' }),
 ];
 
@@ -61,8 +60,8 @@ export const CHANGED_VECTOR_RULES: readonly Case[] = [
   without('discard-votes', 'a vote counts although its ballot changed during the round'),
   without('leave-superseded', 'a client keeps using a superseded server'),
   without('await-other-membership', 'an admission ignores other memberships', TWO_MEMBERSHIPS),
-  without('shortcut-delay', 'a copy for another membership starts at once', LEGACY),
-  without('no-shortcut-after-promotion', 'a copy to a promoted replica covers another membership', LEGACY),
+  without('shortcut-delay', 'a copy for another membership starts at once', SHORTCUT),
+  without('no-shortcut-after-promotion', 'a copy to a promoted replica covers another membership', SHORTCUT),
   without('full-quarantine', 'a quarantine ends before older locks expire', QUARANTINE),
   without('store-founders-ballots', "founders do not store each other's ballots", SLOW_CLOCK),
   without('bootstrap-majority', 'one empty server is enough for a bootstrap', RACING_BOOTSTRAPS),
@@ -117,9 +116,7 @@ export const VECTOR_LIMITS: readonly KnownLimit[] = [
 
 /** Searches without a violation that take longer. */
 export const LARGE_VECTOR_CASES: readonly Case[] = [
-  safe('a restart or a promotion while another membership is active', SHORTCUT),
   safe('a moved name and two memberships', { ...TWO_MEMBERSHIPS, ...EXTENSION, ...FENCING }),
-  safe('a membership that does not know vectors, and an extension', { ...LEGACY, ...EXTENSION, ...FENCING }),
   safe('two moved names and two recoverers', { losses: 2, recoverers: 2 }),
   safe('a moved name and four masters', { masters: 4, ...EXTENSION, ...FENCING }),
   safe('a moved name and five masters', { masters: 5, ...EXTENSION, ...FENCING }),
