@@ -61,7 +61,6 @@ export class AgeTracker {
         storedAge.ageMs,
         // What the master's clock says, unless we saw the item arrive later than that.
         Math.min(masterClockMs - (this.#masterTimeOf(key, state, claim) ?? masterClockMs), nowMs - lastAbsentMs),
-        key === state.incarnation ? this.#oldestAdmittedHeartbeatMs(state) : 0,
       );
       this.#observations.set(key, { minAgeMs, observedAtMs: nowMs, lastAbsentMs });
     }
@@ -109,16 +108,6 @@ export class AgeTracker {
     const entry = Object.values(state.entries).find(({ lastHeartbeat }) => keyOf(lastHeartbeat) === key);
     return entry === undefined ? undefined : receiptTimeMs(entry);
   }
-
-  /**
-   * An entry becomes `admitted` together with a heartbeat, and lapses when the incarnation ends. Its last heartbeat was
-   * therefore written in this incarnation, which must be at least as old. Without this bound, a new process would
-   * quarantine idle masters whose record has no start time.
-   */
-  #oldestAdmittedHeartbeatMs(state: GuardState): number {
-    const admitted = Object.values(state.entries).filter((entry) => entry.status === 'admitted');
-    return Math.max(0, ...admitted.map((entry) => this.minAgeMs(entry.lastHeartbeat)));
-  }
 }
 
 /** The item whose age is the time since the incarnation got its ballot in a membership that has not admitted it yet. */
@@ -140,7 +129,6 @@ function collectStoredAges(state: GuardState, claim: string): ReadonlyMap<string
     storedAges.set(keyOf(activeFor), activeFor);
   }
   for (const id of Object.keys(state.joinedAtMs ?? {})) storedAges.set(joinItem(state, id), UNKNOWN_AGE);
-  // The incarnation comes last, because its bound uses those of the heartbeats.
   storedAges.set(state.incarnation, state.incarnationAge);
   return storedAges;
 }

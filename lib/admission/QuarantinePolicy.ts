@@ -46,12 +46,10 @@ export class QuarantinePolicy {
  * The longest guard in the entries with which other processes of our membership wait for an admission; 0 if there is
  * none. If no master shows the membership as active, these entries are the only place that has its guard.
  */
-function longestAwaitedGuardMs({ id, legacyId }: Membership, readings: readonly GuardReading[]): number {
-  const guardsMs = readings.flatMap(({ guardState, record }) =>
-    [id, legacyId]
-      .flatMap((entryId) => guardState.entries[entryId] ?? [])
-      .filter((entry) => entry.status !== 'admitted')
-      .map((entry) => record.guardMs ?? entry.guardMs),
-  );
+function longestAwaitedGuardMs({ id }: Membership, readings: readonly GuardReading[]): number {
+  const guardsMs = readings.map(({ guardState: { entries }, record }) => {
+    const entry = entries[id];
+    return entry === undefined || entry.status === 'admitted' ? 0 : (record.guardMs ?? entry.guardMs);
+  });
   return Math.max(0, ...guardsMs);
 }

@@ -21,7 +21,7 @@ export class VectorTracker {
 
   /** The ballot that the server's incarnation has, or would get with its first heartbeat. */
   ballotOf({ master, guardState }: Server): Ballot {
-    return ballotFor(this.#vector[this.#idOf(master)], guardState.incarnation, guardState.startedAtMs ?? 0);
+    return ballotFor(this.#vector[this.#idOf(master)], guardState.incarnation, guardState.startedAtMs);
   }
 
   /**

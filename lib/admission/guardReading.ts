@@ -80,14 +80,13 @@ function entryExpiryMs(entry: MembershipEntry, record: GuardRecord): number {
 }
 
 export function toMasterView(reading: GuardReading, context: ViewContext): MasterView {
-  const { record, guardState, ageTracker } = reading;
+  const { guardState, ageTracker } = reading;
   const { membership, id, ballot, quarantineLengthMs, wasReplicated, followsActiveMembership } = context;
   const statuses = Object.values(guardState.entries).map((entry) => entry.status);
 
   const incarnationAgeMs = ageTracker.minAgeMs(guardState.incarnation);
   const mayLackHeartbeats = incarnationAgeMs < 2 * heartbeatIntervalMs(quarantineLengthMs);
-  const mayHaveUnannouncedLocks = record.isUsedByFormat1 || followsActiveMembership;
-  const mayBeNew = guardState.origin === 'pristine' && !mayHaveUnannouncedLocks;
+  const mayBeNew = guardState.origin === 'pristine' && !followsActiveMembership;
   const hasOutlivedGuard = incarnationAgeMs >= quarantineLengthMs;
   return {
     id,
@@ -95,8 +94,8 @@ export function toMasterView(reading: GuardReading, context: ViewContext): Maste
     ballot,
     hasOutlivedGuard,
     hasServed: hasServed(guardState, membership, hasOutlivedGuard),
-    hasRunForGuard: minUptimeMs(reading) >= quarantineLengthMs && !mayHaveUnannouncedLocks,
-    hasRestartedIdle: guardState.idleRestart === guardState.incarnation && !mayHaveUnannouncedLocks,
+    hasRunForGuard: minUptimeMs(reading) >= quarantineLengthMs && !followsActiveMembership,
+    hasRestartedIdle: guardState.idleRestart === guardState.incarnation && !followsActiveMembership,
     wasRecentlyReset: mayLackHeartbeats && !statuses.includes('admitted'),
     // A replica that was restarted as a master without its data has no guard record that could reveal the change.
     mayBePromoted: guardState.origin === 'promotion' || wasReplicated,

@@ -134,8 +134,8 @@ function joinTimesToStore(state: GuardState, heartbeat: Heartbeat, entry: Member
 
 /**
  * Gives the last heartbeat of every entry a receipt: its time on the master's clock, from which any host can derive its
- * age. This includes the entries of other memberships, because a stored entry may lack a receipt, and the entries of a
- * membership that has stopped are exactly the ones that must expire.
+ * age. This includes the entries of other memberships, because one that was restored from a peer has the receipt of
+ * another clock, and the entries of a membership that has stopped are exactly the ones that must expire.
  *
  * @param masterTimeOf returns the latest time on the master's clock at which a heartbeat can have been sent
  */
@@ -154,6 +154,6 @@ export function withReceipts(state: GuardState, masterTimeOf: (heartbeat: HostTi
  * heartbeat is written by a process that has seen the incarnation exist, and makes the time final.
  */
 function startTimeToStoreMs({ startedAtMs, vectors }: GuardState, heartbeat: Heartbeat): number {
-  if (startedAtMs !== undefined && vectors !== undefined) return startedAtMs;
+  if (vectors !== undefined) return startedAtMs;
   return Math.ceil(heartbeat.masterClockMs - heartbeat.incarnationAgeMs);
 }

@@ -37,7 +37,7 @@ export function isCurrentIncarnation(state: GuardState, server: ServerInfo): boo
 export function takeOverIncarnation(record: GuardRecord, context: AdmissionContext): GuardState | null {
   const { state, undatedRunId, time } = record;
   const { server } = context;
-  if (state?.runId !== undatedRunId || state.startedAtMs === undefined) return null;
+  if (state?.runId !== undatedRunId) return null;
   // A promoted replica has a long uptime too, and Redis does not say when it was promoted.
   if (server.promotedFrom !== '') return null;
 
@@ -61,7 +61,7 @@ export function startFirstIncarnation(server: ServerInfo, db: number): GuardStat
  * The guard state for a master whose stored state is not current. That is a new incarnation, unless the operator has
  * promised that restarts lose nothing, and the server's persistence settings make that plausible.
  *
- * @param previous null if the stored state is damaged, or if only processes of format 1 have used the master
+ * @param previous null if the stored state is damaged
  * @param isDurableConfigured whether this process has `options.durable`
  */
 export function stateAfterRestart(

@@ -230,7 +230,7 @@ export const VECTOR_FAULTS: readonly DeliberateFault[] = [
     inject: () => {
       const observe = methodOf(AgeTracker.prototype, 'observe');
       return replace(AgeTracker.prototype, 'observe', function (this: AgeTracker, state, claim, masterClockMs) {
-        const startedAtMs = (state.startedAtMs ?? 0) - GUARD_MS;
+        const startedAtMs = state.startedAtMs - GUARD_MS;
         const joins = Object.entries(state.joinedAtMs ?? {}).map(([id, atMs]) => [id, atMs - GUARD_MS] as const);
         observe.call(this, { ...state, startedAtMs, joinedAtMs: Object.fromEntries(joins) }, claim, masterClockMs);
       });

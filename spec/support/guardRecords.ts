@@ -84,7 +84,7 @@ export function ageHeartbeats(master: Commandable, ms: number): Promise<void> {
 
 /** Makes a master's incarnation, and the waits for its admission, look this much older by the master's clock. */
 export function ageIncarnation(master: Commandable, ms: number): Promise<void> {
-  return rewriteGuardState(master, ({ startedAtMs = 0, joinedAtMs, ...guardState }) => {
+  return rewriteGuardState(master, ({ startedAtMs, joinedAtMs, ...guardState }) => {
     const earlier = Object.entries(joinedAtMs ?? {}).map(([id, timeMs]) => [id, timeMs - ms] as const);
     return { ...guardState, startedAtMs: startedAtMs - ms, joinedAtMs: joinedAtMs && Object.fromEntries(earlier) };
   });

@@ -7,15 +7,13 @@ import { EMPTY_ENTRY, EMPTY_GUARD_STATE, type GuardState, type MembershipEntry }
 export const OWN = 'own';
 /** The id of another process's membership. */
 export const OTHER = 'other';
-/** The id under which earlier releases know the membership of the process under test. */
-export const LEGACY = 'legacy';
 
 export function ownMembership(members: string): Membership {
   return {
     id: OWN,
     prefixScopedId: OWN,
-    legacyId: LEGACY,
-    legacyPrefixScopedId: LEGACY,
+    addressHash: 'hash',
+    prefixScopedHash: 'hash',
     keyPrefix: '',
     guardMs: 60_000,
     members: [...members],

@@ -57,14 +57,13 @@ describe('The restart_guard that the first process stored on the masters', funct
   it('can be raised by the operator, which keeps the membership active for as long as its longer locks', async () => {
     const first = await openSettled(locks, servers, { restart_guard: SHORT_MS });
     const [id = ''] = await membershipIdsOf(serverAt(servers, 0));
-    // The override has the id that earlier releases use, so that it applies to them too.
-    const { legacyId } = createMembership(
+    const { addressHash } = createMembership(
       servers.map(({ port }) => ({ address: `127.0.0.1:${port}`, db: 0 })),
       '',
       0,
     );
     for (const server of servers)
-      await server.command('HSET', GUARD_KEY, `guard${membershipField(legacyId)}`, 10 * LONG);
+      await server.command('HSET', GUARD_KEY, `guard${membershipField(addressHash)}`, 10 * LONG);
     const holder = await openSettled(locks, servers, { restart_guard: 10 * LONG });
     await holder.acquireLock(null, 'job', 10 * LONG);
     await until(async () => (await serverAt(servers, 1).command('EXISTS', 'job')) === 1, 'B has the lock');
@@ -79,7 +78,7 @@ describe('The restart_guard that the first process stored on the masters', funct
     ).to.equal(10 * LONG);
     for (const server of servers) {
       await ageHeartbeats(server, 2 * SHORT_MS);
-      // Processes that write early format 2 do not update the guard in the entry.
+      // No heartbeat may have brought the override into the entry yet.
       await rewriteGuardState(server, ({ entries, ...rest }) => {
         return { ...rest, entries: { [id]: { ...(entries[id] as MembershipEntry), guardMs: SHORT_MS } } };
       });

@@ -12,7 +12,7 @@ import {
   type HostTimestamp,
   type MembershipEntry,
 } from '../../../lib/protocol/guardRecord';
-import { buildEntry, buildGuardState, LEGACY, OTHER, OWN, ownMembership } from '../../support/guardStates';
+import { buildEntry, buildGuardState, OTHER, OWN, ownMembership } from '../../support/guardStates';
 import { RecordKeeper } from './RecordKeeper';
 
 const MASTER_CLOCK_MS = 91_000;
@@ -114,14 +114,6 @@ describe('GuardStore', () => {
     await store.writeHeartbeat({ ...reading, record: { ...reading.record, time } }, OWN);
 
     expect(store.lastHeartbeatMs).to.equal(lastHeartbeatMs);
-  });
-
-  it('gives a new entry the guard that an earlier release has stored for the same masters', async () => {
-    const entries = { [LEGACY]: { ...admittedEntry(0), guardMs: 300_000 } };
-    const { store, reading, runScript } = await read({ entries });
-    await store.writeHeartbeat(reading, OWN);
-
-    expect(writtenState(runScript)?.entries[OWN]).to.include({ guardMs: 300_000 });
   });
 
   it('gives no upper bound for the heartbeat age of a lapsed entry, which may be a copy', async () => {

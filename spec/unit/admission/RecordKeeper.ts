@@ -21,8 +21,6 @@ export class RecordKeeper implements Candidate {
   readonly guardKey = 'guard';
   readonly endpoint = endpointAt(1);
   stateText = '';
-  format1RunId: string | null = null;
-  format1Entry: string | null = null;
   claim: string | null = null;
   guardOverride: string | null = null;
   highestFencingToken = 0;
@@ -53,8 +51,8 @@ export class RecordKeeper implements Candidate {
 
   readonly runScript = async (script: unknown, _keys: unknown, args: readonly unknown[]): Promise<unknown> => {
     if (script === READ_GUARD) {
-      const { stateText, highestFencingToken, format1RunId, format1Entry, claim, guardOverride } = this;
-      return [CLOCK_MS, '2', stateText, String(highestFencingToken), format1RunId, format1Entry, claim, guardOverride];
+      const { stateText, highestFencingToken, claim, guardOverride } = this;
+      return [CLOCK_MS, '2', stateText, String(highestFencingToken), null, null, claim, guardOverride];
     }
     const [expected, next, , minFencingToken, isAboveClock] = args;
     if (expected !== this.stateText) return 0;

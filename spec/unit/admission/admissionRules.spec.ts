@@ -10,7 +10,7 @@ import {
 import { ballotFor } from '../../../lib/admission/crashVector';
 import { findOverlapping, type MasterView } from '../../../lib/admission/membership';
 import type { GuardState } from '../../../lib/protocol/guardRecord';
-import { buildEntry, buildView, LEGACY, OTHER, OWN, ownMembership, type ViewOptions } from '../../support/guardStates';
+import { buildEntry, buildView, OTHER, OWN, ownMembership, type ViewOptions } from '../../support/guardStates';
 
 const ABC = ownMembership('ABC');
 
@@ -69,11 +69,6 @@ describe('decideAdmission', () => {
     [
       'bootstraps with the masters of an active membership that shares a majority with ours',
       [admittedFor('ABD', 'A'), admittedFor('ABD', 'B')],
-      admitWith('A', 'B'),
-    ],
-    [
-      'bootstraps with the masters that an earlier release has admitted',
-      [buildView('A', { memberships: { [LEGACY]: 'ABC' } }), buildView('B', { memberships: { [LEGACY]: 'ABC' } })],
       admitWith('A', 'B'),
     ],
     [

@@ -7,7 +7,7 @@ import { GuardStore } from '../../../lib/admission/GuardStore';
 import { hostTimestamp } from '../../../lib/admission/hostClock';
 import type { MasterView, Membership } from '../../../lib/admission/membership';
 import { encodeGuardState, type GuardState } from '../../../lib/protocol/guardRecord';
-import { buildGuardState, LEGACY, OTHER, OWN, ownMembership } from '../../support/guardStates';
+import { buildGuardState, OTHER, OWN, ownMembership } from '../../support/guardStates';
 import { CLOCK_MS, entryOfAge, RecordKeeper } from './RecordKeeper';
 
 const GUARD_MS = 60_000;
@@ -57,28 +57,11 @@ describe('The guard record of a master', () => {
       expect((await view(null)).isPristine).to.equal(false);
     });
 
-    it('unless format 1 has used it', async () => {
-      a.format1RunId = 'run';
-      a.server = { uptimeS: 3_600 };
-
-      expect(await view({ origin: 'pristine', idleRestart: 'incarnation' })).to.include({
-        isPristine: false,
-        hasRunForGuard: false,
-        hasRestartedIdle: false,
-      });
-    });
-
     it('unless discovery has led this process there from an active membership', async () => {
       await read({ entries: { [OWN]: entryOfAge(0) } });
       const previous = store;
       store = newStore({ id: 'next', prefixScopedId: 'next' });
       store.continueFrom(previous);
-
-      expect(store.viewOf(await read(null, b)).isPristine).to.equal(false);
-    });
-
-    it('unless an earlier release is using another of our masters', async () => {
-      await read({ entries: { [LEGACY]: entryOfAge(0) } });
 
       expect(store.viewOf(await read(null, b)).isPristine).to.equal(false);
     });
@@ -93,12 +76,6 @@ describe('The guard record of a master', () => {
       const ofAge = (ageMs: number): Promise<MasterView> => view({ vectors: {}, startedAtMs: CLOCK_MS - ageMs });
 
       expect([await ofAge(GUARD_MS), await ofAge(GUARD_MS - 1)].map((v) => v.hasOutlivedGuard)).to.eql([true, false]);
-    });
-
-    it('that may be younger than the heartbeats which it has inherited', async () => {
-      const entries = { [OTHER]: entryOfAge(GUARD_MS + 1, { status: 'lapsed' }) };
-
-      expect((await view({ entries })).hasOutlivedGuard).to.equal(false);
     });
 
     it('to which other memberships may not have written yet', async () => {
@@ -174,7 +151,7 @@ describe('The guard record of a master', () => {
     it('that may have replaced a running one if it was promoted, or if a peer has seen its master with a replica', async () => {
       const results = [(await view({ origin: 'promotion' })).mayBePromoted, (await view({})).mayBePromoted];
       await read(
-        { entries: { [OTHER]: entryOfAge(0, { replicatedMembers: { 'a:1': '' } }), [LEGACY]: entryOfAge(1) } },
+        { entries: { [OTHER]: entryOfAge(0, { replicatedMembers: { 'a:1': '' } }), third: entryOfAge(1) } },
         b,
       );
       results.push(store.viewOf(await read({})).mayBePromoted);

@@ -91,7 +91,7 @@ describe('The guard state of a superseded server that returns', () => {
     const next = stateAfterReturn(superseded, restartedServer());
 
     expect(next.incarnation).not.to.equal(superseded.incarnation);
-    expect(next).to.not.have.any.keys('vectors', 'startedAtMs');
+    expect(next).to.include({ startedAtMs: 0 }).and.not.have.property('vectors');
     expect(next.entries['own']?.status).to.equal('lapsed');
   });
 });

@@ -36,7 +36,7 @@ describe('Two memberships', () => {
     expect(findOverlapping(ownMembership('ABC'), views).map(({ id }) => id)).to.deep.equal([OTHER]);
   });
 
-  it('look permanent after a guard period, even if the other one stores no age, as in early format 2', () => {
+  it('look permanent after a guard period, even if the other one stores no age', () => {
     const looksPermanent = (established: readonly string[]): readonly boolean[] =>
       overlapOf('ABD', 'ABC', established).map((other) => other.looksPermanent);
     expect([[], [OTHER], [OWN, OTHER], [OWN]].map(looksPermanent)).to.deep.equal([[false], [false], [true], [true]]);

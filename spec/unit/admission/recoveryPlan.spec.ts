@@ -15,7 +15,6 @@ describe('planImmediateAdmission', () => {
     ballot: 'A',
     wasSeenActive: false,
     arePeersUnchanged: true,
-    isAdmittedInFormat1: false,
     hasCopiedFromPeers: false,
   };
   const ADMIT_FOUNDER: AdmissionPlan = { kind: 'admit', founders: ['A', 'B'] };
@@ -32,12 +31,6 @@ describe('planImmediateAdmission', () => {
     ['makes a founder that is behind copy first', { decision: BEHIND }, { kind: 'copy-from-peers' }],
     ['admits that founder after the copy', { decision: BEHIND, hasCopiedFromPeers: true }, BEHIND],
     ['does not make the other founders wait for that copy', { decision: BEHIND, ballot: 'B' }, BEHIND],
-    ['prefers a full admission to that of format 1', { isAdmittedInFormat1: true }, ADMIT_FOUNDER],
-    [
-      'accepts an admission of format 1 for our key prefix only',
-      { decision: { kind: 'copy-locks' }, isAdmittedInFormat1: true },
-      { kind: 'admit-for-prefix' },
-    ],
     [
       'passes any other master on to a recovery',
       { decision: { kind: 'copy-locks' } },

@@ -20,7 +20,7 @@ import {
   type MembershipEntry,
 } from '../../../lib/protocol/guardRecord';
 import { READ_GUARD } from '../../../lib/protocol/guardScripts';
-import { buildGuardState, LEGACY, OTHER, OWN, ownMembership } from '../../support/guardStates';
+import { buildGuardState, OTHER, OWN, ownMembership } from '../../support/guardStates';
 import { CLOCK_MS, entryOfAge, RecordKeeper } from './RecordKeeper';
 
 /** The id of the entry that covers only our key prefix. */
@@ -136,12 +136,15 @@ describe('A recovery', () => {
       expect([await step(), await step()]).to.eql([[], [OWN]]);
     });
 
-    for (const [entryId, user] of [
-      [OWN, 'our membership'],
-      [LEGACY, 'an earlier release'],
-    ] as const) {
-      it(`that it has seen in use by ${user}, and tells later processes of the loss`, async () => {
-        await admitPeers([entryId]);
+    for (const hasMoved of [false, true]) {
+      const user = hasMoved ? 'before discovery named them' : 'by our membership';
+      it(`that it has seen in use ${user}, and tells later processes of the loss`, async () => {
+        await admitPeers();
+        if (hasMoved) {
+          const previous = store;
+          startProcess();
+          store.continueFrom(previous);
+        }
         for (const peer of [b, c]) peer.stateText = '';
         expect(await step()).to.eql([]);
 
@@ -394,24 +397,6 @@ describe('A recovery', () => {
       c.enter('ready');
       expect(await step()).to.eql([OWN]);
       expect(copy.lastCall.args[2]).to.have.members([b, c]);
-    });
-  });
-
-  describe('takes over an admission in format 1', () => {
-    beforeEach(async () => {
-      await admitPeers();
-      copy.resolves(false);
-      [a.format1RunId, a.format1Entry] = ['A', 'sound A'];
-    });
-
-    it('only for our key prefix', async () => {
-      expect(await step()).to.eql([PREFIX]);
-    });
-
-    it('unless the server may have replaced another', async () => {
-      setState(a, { origin: 'promotion' });
-
-      expect(await step()).to.eql([]);
     });
   });
 

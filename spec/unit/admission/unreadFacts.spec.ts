@@ -29,7 +29,6 @@ describe('An incarnation that a process without INFO has started', () => {
     ['barely within that uptime', [UPTIME], 100_600, 'substitute', false],
     ['on a server that reports no uptime', [CLOCK], 400_000, 'substitute', false],
     ['on a server that reports a promotion', PROMOTED, 400_000, 'substitute', false],
-    ['at an unknown time', EMPTY_START, undefined, 'substitute', false],
     ['on another server, whose real run ID it has by now', EMPTY_START, 400_000, 'f'.repeat(32), false],
   ] as const) {
     it(`is ${isTakenOver ? '' : 'not '}taken over if it began ${situation}`, () => {

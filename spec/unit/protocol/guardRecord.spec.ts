@@ -12,7 +12,6 @@ const RUNS = { seed: 20261222, numRuns: 500 } as const;
 
 // Generators for the stored JSON. They use the frozen field names on purpose.
 
-const ALL_OPTIONAL: { requiredKeys: [] } = { requiredKeys: [] };
 const milliseconds = fc.nat({ max: 2 ** 40 });
 const strings = fc.array(fc.string(), { maxLength: 4 });
 const timestampFields = { machine: fc.string(), uptimeMs: milliseconds, wallMs: milliseconds };
@@ -20,27 +19,24 @@ const storedAge = fc.record({ ms: milliseconds, ...timestampFields });
 const storedReceipt = fc.record({ sign: milliseconds, atMs: milliseconds });
 const membershipId = fc.string({ unit: fc.constantFrom(...'0123456789abcdef'), minLength: 12, maxLength: 12 });
 
-const storedEntry = fc
-  .tuple(
-    fc.record({
-      size: fc.integer({ min: 2, max: 9 }),
-      guardMs: milliseconds,
-      state: fc.constantFrom('known', 'former', 'asked'),
-      beside: fc.array(fc.string(), { maxLength: 3 }),
-      isPart: fc.boolean(),
-      since: storedAge,
-      used: fc.record(timestampFields),
-      isOver: fc.boolean(),
-      replicated: fc.dictionary(fc.constantFrom('a:1', 'b:1'), fc.string(), { noNullPrototype: true }),
-    }),
-    fc.record(
-      { masters: strings, firstUsers: strings, copied: fc.string(), uses: storedAge, seen: storedReceipt },
-      ALL_OPTIONAL,
-    ),
-  )
-  .map(([required, optional]) => ({ ...required, ...optional }));
+const storedEntry = fc.record({
+  size: fc.integer({ min: 2, max: 9 }),
+  guardMs: milliseconds,
+  state: fc.constantFrom('known', 'former', 'asked'),
+  beside: fc.array(fc.string(), { maxLength: 3 }),
+  isPart: fc.boolean(),
+  since: storedAge,
+  used: fc.record(timestampFields),
+  isOver: fc.boolean(),
+  replicated: fc.dictionary(fc.constantFrom('a:1', 'b:1'), fc.string(), { noNullPrototype: true }),
+  masters: strings,
+  firstUsers: strings,
+  copied: fc.string(),
+  uses: storedAge,
+  seen: storedReceipt,
+});
 
-const REQUIRED_STATE_FIELDS = {
+const STATE_FIELDS = {
   life: fc.string(),
   run: fc.string(),
   promotedFrom: fc.string(),
@@ -50,31 +46,18 @@ const REQUIRED_STATE_FIELDS = {
   together: fc.array(fc.string(), { maxLength: 5 }),
   lasted: storedAge,
   lists: fc.dictionary(membershipId, storedEntry, { maxKeys: 3, noNullPrototype: true }),
+  beganMs: milliseconds,
+  history: fc.string(),
+  succeeds: strings,
 };
-const OPTIONAL_STATE_FIELDS = { history: fc.string(), succeeds: strings };
-
-const storedState = fc
-  .tuple(fc.record(REQUIRED_STATE_FIELDS), fc.record(OPTIONAL_STATE_FIELDS, ALL_OPTIONAL))
-  .map(([required, optional]) => ({ ...required, ...optional }));
-
-/** The values that the codec supplies for the fields that early format 2 does not write. */
-const STATE_DEFAULTS = { history: '', succeeds: [] };
-const ENTRY_DEFAULTS = {
-  masters: [],
-  firstUsers: [],
-  copied: '',
-  uses: { ms: 0, machine: '', uptimeMs: 0, wallMs: 0 },
-  seen: { sign: -1, atMs: 0 },
-};
+const storedState = fc.record(STATE_FIELDS);
 
 describe('The guard state codec', () => {
-  it('writes back what it has read, with defaults for the fields that early format 2 lacks', () => {
+  it('writes back what it has read', () => {
     fc.assert(
       fc.property(storedState, (stored) => {
-        const entries = Object.entries(stored.lists).map(([id, entry]) => [id, { ...ENTRY_DEFAULTS, ...entry }]);
-        const expected = { ...STATE_DEFAULTS, ...stored, lists: Object.fromEntries(entries) as object };
         const decoded = decodeGuardState(JSON.stringify(stored)) ?? expect.fail('the state was rejected');
-        expect(JSON.parse(encodeGuardState(decoded))).to.deep.equal(expected);
+        expect(JSON.parse(encodeGuardState(decoded))).to.deep.equal(stored);
       }),
       RUNS,
     );
@@ -92,7 +75,7 @@ describe('The guard state codec', () => {
 
   it('returns null or a usable state if one field is damaged, so that the master can always be admitted again', () => {
     const server = parseServerInfo('run_id:next\r\n', 1, 'laddr=a:1');
-    const field = fc.constantFrom(...Object.keys({ ...REQUIRED_STATE_FIELDS, ...OPTIONAL_STATE_FIELDS }));
+    const field = fc.constantFrom(...Object.keys(STATE_FIELDS));
     fc.assert(
       fc.property(storedState, field, fc.jsonValue({ maxDepth: 1 }), (stored, name, value) => {
         const state = decodeGuardState(JSON.stringify({ ...stored, [name]: value }));

@@ -5,8 +5,8 @@ import type { Row } from '../Row';
 import { NOW_MS } from '../stoppedClock';
 
 function read(replicationId = ''): ScriptCall {
-  const membership = { id: MEMBERSHIP, legacyId: 'legacy', legacyPrefixScopedId: 'scoped' };
-  return captureCall((run) => readGuardRecord('A', run, membership, { runId: 'run', replicationId }));
+  const membership = { id: MEMBERSHIP, addressHash: 'hash', prefixScopedHash: 'scoped' };
+  return captureCall((run) => readGuardRecord('A', run, membership, { replicationId }));
 }
 
 /** The four fixed fields and then those that the library asks for, in the order of the reply. */
@@ -15,9 +15,9 @@ const FIELDS = {
   memory: 'state',
   highest: '7',
   run: 'run of format 1',
-  scoped: 'entry of format 1',
+  'scoped:guard': 'guard of format 1',
   [`claim${FIELD}`]: 'claim',
-  'guard@legacy': '5000',
+  'guard@hash': '5000',
   name: 'substitute',
   started: '100',
   undated: 'earlier substitute',

@@ -42,8 +42,8 @@ export class World {
       return {
         id: name,
         prefixScopedId: name,
-        legacyId: '',
-        legacyPrefixScopedId: '',
+        addressHash: '',
+        prefixScopedHash: '',
         keyPrefix: '',
         members: [...name],
         guardMs: 0,
