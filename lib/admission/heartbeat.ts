@@ -97,7 +97,6 @@ export function withHeartbeat(state: GuardState, heartbeat: Heartbeat, change: E
     members: membership.members,
     lastHeartbeat: timestamp,
     activeFor: { ageMs: Math.floor(heartbeat.activeForMs), ...timestamp },
-    legacyIsExpired: false,
     ...change,
   };
   const vectors = vectorIds(state, heartbeat).map((id) => [id, mergeVectors(state.vectors?.[id], vector)] as const);

@@ -11,7 +11,7 @@
 import { randomBytes } from 'node:crypto';
 import { isDurable, type ServerInfo } from '../protocol/ServerInfo';
 import { INCARNATION_LENGTH } from '../protocol/constants';
-import { EMPTY_GUARD_STATE, type GuardState, type MembershipEntry, UNKNOWN_AGE } from '../protocol/guardRecord';
+import { EMPTY_GUARD_STATE, type GuardState, type MembershipEntry } from '../protocol/guardRecord';
 import type { GuardRecord } from '../protocol/guardScripts';
 import { type AdmissionContext, hasExpiredByMasterClock, minUptimeMs } from './guardReading';
 
@@ -122,7 +122,7 @@ function identityOf(server: ServerInfo): Pick<GuardState, 'runId' | 'promotedFro
 /** The entry is kept, because it shows that the membership is active and may have live locks. */
 function revokeEntry(entry: MembershipEntry): MembershipEntry {
   const status = entry.status === 'pending' ? 'pending' : 'lapsed';
-  return { ...entry, status, founders: [], legacyPendingFor: UNKNOWN_AGE };
+  return { ...entry, status, founders: [] };
 }
 
 /**

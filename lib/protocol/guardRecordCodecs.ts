@@ -59,12 +59,16 @@ export function dictionary<Value>(codec: Codec<Value>): Codec<Readonly<Record<st
   };
 }
 
-/** An object whose fields are written in the order of the table, followed by those that a newer release has added. */
-export function struct<Value extends Extensible>(table: Fields<Value>): Codec<Value> {
+/**
+ * An object with the fields of the table, and those that a newer release has added.
+ *
+ * @param constants further fields, which are written but never read
+ */
+export function struct<Value extends Extensible>(table: Fields<Value>, constants: object = {}): Codec<Value> {
   const fields = Object.entries(table) as [keyof Value & string, Field<unknown>][];
   return {
     decode(json) {
-      const unread = new Map(Object.entries(OBJECT.decode(json)));
+      const unread = new Map(Object.entries(OBJECT.decode(json)).filter(([name]) => !Object.hasOwn(constants, name)));
       const decoded: Record<string, unknown> = {};
       for (const [name, field] of fields) {
         const [storedName, codec, ifMissing] = field;
@@ -82,7 +86,7 @@ export function struct<Value extends Extensible>(table: Fields<Value>): Codec<Va
         const value = object[name];
         if (value !== undefined && value !== null) stored[storedName] = codec.encode(value);
       }
-      return { ...stored, ...object.unknownFields };
+      return { ...stored, ...constants, ...object.unknownFields };
     },
   };
 }

@@ -45,7 +45,7 @@ export function buildHeartbeat(overrides: Partial<Heartbeat> = {}): Heartbeat {
     vector: {},
     hasReplicas: false,
     masterClockMs: 9_000_000,
-    timestamp: { hostId: 'host', uptimeMs: 500_000, wallMs: 9_000_000 },
+    timestamp: { uptimeMs: 500_000, wallMs: 9_000_000 },
     incarnationAgeMs: 0,
     activeForMs: 0,
     settings: { guardMs: 60_000, replicatedMembers: {} },

@@ -183,7 +183,7 @@ describe('After processes on other hosts have used the membership ABC and then A
     const [abc] = await membershipIdsOf(serverAt(servers, 2));
     const backdated = ([id, entry]: [string, MembershipEntry]): [string, MembershipEntry] => {
       const [activeFor, ago] = id === abc ? abcUse : abdUse;
-      const lastHeartbeat = { hostId: 'another', uptimeMs: 1, wallMs: Date.now() - ago * GUARD_MS };
+      const lastHeartbeat = { uptimeMs: 1, wallMs: Date.now() - ago * GUARD_MS };
       return [id, { ...entry, lastHeartbeat, activeFor: { ...lastHeartbeat, ageMs: activeFor * GUARD_MS } }];
     };
     for (const server of servers) {
@@ -277,11 +277,7 @@ describe('After processes on other hosts have used the membership ABC and then A
   it('masters that restarted just before ABC went idle vote immediately when ABC returns after one guard', async () => {
     await recordUse([10, 2], [0, 2]);
     for (const server of servers) {
-      await rewriteGuardState(server, ({ incarnationAge, ...rest }) => ({
-        ...rest,
-        origin: 'data-loss',
-        incarnationAge: { ...incarnationAge, hostId: 'another' },
-      }));
+      await rewriteGuardState(server, (state) => ({ ...state, origin: 'data-loss' }));
       await ageHeartbeats(server, 2 * GUARD_MS);
     }
 

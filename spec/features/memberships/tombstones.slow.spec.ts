@@ -32,13 +32,7 @@ describe('A master that votes for one membership while it receives copied locks 
   /** Copies one page of locks, as a process of the other membership would. A copy starts with an empty page. */
   const merge = async (...page: readonly StoredLock[]): Promise<void> => {
     const copyTarget = { membershipId: 'other-membership', incarnation: await incarnationOf(target()) };
-    const merged = await mergeLocks(
-      runScript,
-      copyTarget,
-      { processId: copier, stepMs: 1, renewedAt: hostTimestamp() },
-      '',
-      page,
-    );
+    const merged = await mergeLocks(runScript, copyTarget, { processId: copier, renewedAt: hostTimestamp() }, '', page);
     expect(merged.kind).to.equal('merged');
   };
   /** Acquires a lock, and also returns it as the copying process would read it from a source. */
@@ -118,7 +112,7 @@ describe('A master that votes for one membership while it receives copied locks 
     await mergeLocks(
       runScript,
       { membershipId: 'other-membership', incarnation: 'next-incarnation' },
-      { processId: copier, stepMs: 1, renewedAt: hostTimestamp() },
+      { processId: copier, renewedAt: hostTimestamp() },
       '',
       [released[1]],
     );

@@ -28,11 +28,11 @@ const MARKER = 'app:daily redlock:once';
 const OPTIONS = { ...GENEROUS_TIMEOUTS, key_prefix: 'app:' };
 
 /**
- * Stores the copy claim of another, very distant process. By default it has no time on the master's clock, so it looks fresh
+ * Stores the copy claim of another process. By default it has no time on the master's clock, so it looks fresh
  * when first read.
  */
 function leaveClaim(server: RedisServer, entryId: string, times: Partial<CopyClaim> = {}): Promise<unknown> {
-  const claim = { processId: crypto.randomUUID(), stepMs: LONG, renewedAt: { hostId: '', uptimeMs: 1, wallMs: 1 } };
+  const claim = { processId: crypto.randomUUID(), renewedAt: { uptimeMs: 1, wallMs: 1 } };
   return server.command('HSET', GUARD_KEY, `claim${membershipField(entryId)}`, encodeClaim({ ...claim, ...times }));
 }
 

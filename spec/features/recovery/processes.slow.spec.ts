@@ -82,7 +82,7 @@ describe('The recovery of a master that several processes use', function () {
     await other.tryAcquireLock('123', 'another key', LONG);
     await until(async () => (await admissionOf(first())) === 'recovering', 'the data loss is known');
     const [membershipId = ''] = await membershipIdsOf(first());
-    const abandonedClaim = encodeClaim({ processId: randomUUID(), stepMs: 0, renewedAt: hostTimestamp() });
+    const abandonedClaim = encodeClaim({ processId: randomUUID(), renewedAt: hostTimestamp() });
     await first().command('HSET', GUARD_KEY, `claim${membershipField(membershipId)}`, abandonedClaim);
     await until(() => stateOf(other) === 'ready', 'the master is ready');
 

@@ -14,16 +14,15 @@ describe('AgeTracker', () => {
   });
   afterEach(() => clock.restore());
 
-  const measuredHere = (ageMs: number): MinimumAge => ({ ageMs, ...hostTimestamp() });
-  const measuredElsewhere = (ageMs: number): MinimumAge => ({ ...measuredHere(ageMs), hostId: 'another' });
+  const measured = (ageMs: number): MinimumAge => ({ ageMs, ...hostTimestamp() });
   const observeIncarnation = (incarnationAge: MinimumAge, incarnation = 'first'): void =>
     tracker.observe(buildGuardState({ incarnation, incarnationAge }), '', 0);
 
   it('counts from the first reading that contained an item', () => {
     expect(tracker.minAgeMs('first')).to.equal(0);
-    observeIncarnation(measuredElsewhere(0));
+    observeIncarnation(measured(0));
     clock.tick(300);
-    observeIncarnation(measuredElsewhere(0));
+    observeIncarnation(measured(0));
     clock.tick(200);
 
     expect(tracker.minAgeMs('first')).to.equal(500);
@@ -39,7 +38,7 @@ describe('AgeTracker', () => {
   });
 
   it('does not make an incarnation older than the last reading without it', () => {
-    observeIncarnation(measuredHere(0));
+    observeIncarnation(measured(0));
     clock.tick(300);
     tracker.observe(buildGuardState({ incarnation: 'second', startedAtMs: 1_000, vectors: {} }), '', 91_000);
 
@@ -53,7 +52,7 @@ describe('AgeTracker', () => {
   });
 
   it('continues from an age that another process has stored, without the time since then', () => {
-    const stored = measuredElsewhere(700);
+    const stored = measured(700);
     clock.tick(2_000);
     observeIncarnation(stored);
 
@@ -62,7 +61,7 @@ describe('AgeTracker', () => {
 
   it("bounds the age of another host's heartbeat by the wall clocks, and by the last reading without it", () => {
     const observeHeartbeat = (wallClockLagMs: number): HostTimestamp => {
-      const lastHeartbeat = { ...hostTimestamp(), hostId: 'another', wallMs: Date.now() - wallClockLagMs };
+      const lastHeartbeat = { ...hostTimestamp(), wallMs: Date.now() - wallClockLagMs };
       clock.tick(100);
       tracker.observe(buildGuardState({ entries: { [OWN]: buildEntry({ lastHeartbeat }) } }), '', 0);
       clock.tick(50);
@@ -76,7 +75,7 @@ describe('AgeTracker', () => {
 
   it("takes the age of a heartbeat from the master's clock, unless it saw the heartbeat arrive later", () => {
     const ageOfHeartbeat = (uptimeMs: number): number => {
-      const lastHeartbeat = { hostId: 'another', uptimeMs, wallMs: 0 };
+      const lastHeartbeat = { uptimeMs, wallMs: 0 };
       const heartbeatReceipt = { heartbeatUptimeMs: uptimeMs, masterClockMs: 1_000 };
       const entries = { [OWN]: buildEntry({ lastHeartbeat, heartbeatReceipt }) };
       tracker.observe(buildGuardState({ entries }), '', 91_000);
@@ -88,24 +87,24 @@ describe('AgeTracker', () => {
   });
 
   it('does not lower an age when it reads a smaller one', () => {
-    observeIncarnation(measuredHere(900));
+    observeIncarnation(measured(900));
     clock.tick(100);
-    observeIncarnation(measuredElsewhere(0));
+    observeIncarnation(measured(0));
 
     expect(tracker.minAgeMs('first')).to.equal(1_000);
   });
 
   it('starts from zero for a new incarnation, and for one that was absent in between', () => {
-    observeIncarnation(measuredHere(900));
-    observeIncarnation(measuredHere(0), 'second');
+    observeIncarnation(measured(900));
+    observeIncarnation(measured(0), 'second');
     expect([tracker.minAgeMs('first'), tracker.minAgeMs('second')]).to.deep.equal([0, 0]);
-    observeIncarnation(measuredHere(0));
+    observeIncarnation(measured(0));
 
     expect(tracker.minAgeMs('first')).to.equal(0);
   });
 
   it('is not affected when the wall clock is set forward', () => {
-    observeIncarnation(measuredHere(0));
+    observeIncarnation(measured(0));
     clock.tick(100);
     clock.setSystemTime(Date.now() + 3_600_000);
 

@@ -43,8 +43,8 @@ async function read(overrides: Partial<GuardState>): Promise<Fixture> {
 }
 
 function timestampAgo(ageMs: number): HostTimestamp {
-  const { hostId, uptimeMs, wallMs } = hostTimestamp();
-  return { hostId, uptimeMs: uptimeMs - ageMs, wallMs: wallMs - ageMs };
+  const { uptimeMs, wallMs } = hostTimestamp();
+  return { uptimeMs: uptimeMs - ageMs, wallMs: wallMs - ageMs };
 }
 
 function admittedEntry(heartbeatAgeMs: number): MembershipEntry {
@@ -68,7 +68,7 @@ describe('GuardStore', () => {
   it("expires another host's heartbeat by its receipt, but not by the receipt of an earlier heartbeat", async () => {
     const withOldReceipt = (uptimeMs: number): MembershipEntry =>
       buildEntry({
-        lastHeartbeat: { hostId: 'another', uptimeMs, wallMs: 0 },
+        lastHeartbeat: { uptimeMs, wallMs: 0 },
         heartbeatReceipt: { heartbeatUptimeMs: 2, masterClockMs: MASTER_CLOCK_MS - 90_000 },
       });
     const { reading } = await read({ entries: { [OWN]: withOldReceipt(3), [OTHER]: withOldReceipt(2) } });

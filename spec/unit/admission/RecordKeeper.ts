@@ -74,7 +74,7 @@ export class RecordKeeper implements Candidate {
 
 /** An entry whose last heartbeat has this age by the master's clock. */
 export function entryOfAge(ageMs: number, overrides: Partial<MembershipEntry> = {}): MembershipEntry {
-  const lastHeartbeat = { hostId: '', uptimeMs: 1 + ageMs, wallMs: Date.now() - ageMs };
+  const lastHeartbeat = { uptimeMs: 1 + ageMs, wallMs: Date.now() - ageMs };
   const heartbeatReceipt = { heartbeatUptimeMs: lastHeartbeat.uptimeMs, masterClockMs: CLOCK_MS - ageMs };
   return buildEntry({ status: 'admitted', lastHeartbeat, heartbeatReceipt, ...overrides });
 }

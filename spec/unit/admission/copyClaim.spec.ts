@@ -50,7 +50,7 @@ describe('The copy claim', () => {
     const store = new GuardStore(ownMembership('AB'), [target], false);
     const renewedAt = hostTimestamp();
     target.stateText = encodeGuardState(buildGuardState());
-    target.claim = encodeClaim({ processId: crypto.randomUUID(), stepMs: 0, renewedAt, firstTriedAtMs: CLOCK_MS / 2 });
+    target.claim = encodeClaim({ processId: crypto.randomUUID(), renewedAt, firstTriedAtMs: CLOCK_MS / 2 });
     const copier = new LockCopier();
     const reading = await store.refresh(target.connect());
     expect(copier.triedByOthersForMs(reading)).to.equal(CLOCK_MS / 2);

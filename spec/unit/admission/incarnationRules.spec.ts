@@ -7,7 +7,6 @@ import {
   stateAfterReturn,
 } from '../../../lib/admission/incarnationRules';
 import { isDurable, parseServerInfo, type ServerInfo } from '../../../lib/protocol/ServerInfo';
-import { UNKNOWN_AGE } from '../../../lib/protocol/guardRecord';
 import { buildEntry, buildGuardState } from '../../support/guardStates';
 
 /** What a server reports after a restart. */
@@ -19,7 +18,7 @@ describe('The guard state after a restart', () => {
   const previous = buildGuardState({
     runId: 'first',
     entries: {
-      admitted: buildEntry({ status: 'admitted', founders: ['a'], legacyPendingFor: { ...UNKNOWN_AGE, ageMs: 5_000 } }),
+      admitted: buildEntry({ status: 'admitted', founders: ['a'] }),
       pending: buildEntry(),
       lapsed: buildEntry({ status: 'lapsed' }),
     },
@@ -36,7 +35,6 @@ describe('The guard state after a restart', () => {
       .and.not.to.equal(stateAfterRestart(previous, restartedServer(), false).incarnation);
     expect(next.entries['admitted']?.founders).to.deep.equal([]);
     expect(entries.map(({ status }) => status)).to.deep.equal(['lapsed', 'pending', 'lapsed']);
-    expect(entries.map(({ legacyPendingFor }) => legacyPendingFor.ageMs)).to.deep.equal([0, 0, 0]);
     expect(isCurrentIncarnation(next, restartedServer())).to.equal(true);
   });
 

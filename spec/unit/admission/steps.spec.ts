@@ -344,7 +344,7 @@ describe('A recovery', () => {
     await step();
     await waitOutQuarantine();
     copy.onFirstCall().callsFake(async () => {
-      a.claim = encodeClaim({ processId: crypto.randomUUID(), stepMs: 0, renewedAt: hostTimestamp() });
+      a.claim = encodeClaim({ processId: crypto.randomUUID(), renewedAt: hostTimestamp() });
       throw new MasterError(b.address, 'no-permission', 'SCAN is denied');
     });
     expect(await step()).to.eql([]);

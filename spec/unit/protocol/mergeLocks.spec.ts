@@ -8,7 +8,7 @@ import { mergeLocks } from '../../../lib/protocol/mergeLocks';
 import type { StoredLock } from '../../../lib/protocol/readLocks';
 
 const RUNS = { seed: 20261222, numRuns: 500 } as const;
-const CLAIM: CopyClaim = { processId: randomUUID(), stepMs: 3, renewedAt: hostTimestamp() };
+const CLAIM: CopyClaim = { processId: randomUUID(), renewedAt: hostTimestamp() };
 const TOKEN = `${randomUUID()} somebody 2026-12-22T00:00:00Z`;
 
 /** Calls mergeLocks against a master with a fixed reply. Returns the arguments that were sent, and the result. */

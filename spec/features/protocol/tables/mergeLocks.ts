@@ -29,8 +29,8 @@ const TARGET = { membershipId: MEMBERSHIP, incarnation: INCARNATION };
 const CLAIM_FIELD = `claim${FIELD}`;
 const CLAIM: CopyClaim = {
   processId: 'a'.repeat(CLAIM_OWNER_LENGTH),
-  stepMs: 1,
-  renewedAt: { hostId: 'host', uptimeMs: 1, wallMs: 1 },
+  masterClockMs: 1,
+  renewedAt: { uptimeMs: 1, wallMs: 1 },
 };
 const THEIR_CLAIM = encodeClaim({ ...CLAIM, processId: 'b'.repeat(CLAIM_OWNER_LENGTH) });
 
@@ -64,7 +64,7 @@ const CLAIMING: readonly Row[] = [
   },
   {
     rule: "renews the caller's own claim",
-    before: guard({ ...RECOVERING, [CLAIM_FIELD]: encodeClaim({ ...CLAIM, stepMs: 2 }) }),
+    before: guard({ ...RECOVERING, [CLAIM_FIELD]: encodeClaim({ ...CLAIM, masterClockMs: 2 }) }),
     call: merge([]),
     reply: ['merged'],
     after: guard(COPYING),
