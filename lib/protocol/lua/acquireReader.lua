@@ -53,7 +53,7 @@ local writerAliveMs, writerId = 0, nil
 local mayHaveQueue = isReservedForUs or redis.pcall('exists', queueKey(key)) ~= 0
 if mayHaveQueue and not isReservedForUs then
   include('readerQueue')
-  writerAliveMs, writerId = findEarlierWriter(key, waiterId, waitTime)
+  writerAliveMs, writerId = findEarlierWriter(key, waiterId)
 end
 
 local position = -1
@@ -62,7 +62,7 @@ if waiterId and (not others.areReaders or writerAliveMs > 0) then
   include('readerQueue')
   position = enqueue(key, waiterId, waitTime, queueTtlMs)
   -- Look again, now that the caller has its position. A writer that began to wait later does not stop it.
-  writerAliveMs, writerId = findEarlierWriter(key, waiterId, waitTime)
+  writerAliveMs, writerId = findEarlierWriter(key, waiterId)
 end
 
 -- The key already has our token if this is a retry. That grant stands, whoever has begun to wait since.

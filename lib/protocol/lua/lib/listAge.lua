@@ -10,7 +10,7 @@
 
     <TTL of the keepalive>.<joined>
 
-  This has the form of a fraction because reserve.lua, in every release, reads the whole value as a number.
+  This has the form of a fraction because reserve.lua reads the whole value as a number.
 ]]
 include('queueKeys')
 include('waitTime')

@@ -22,7 +22,7 @@ local function yieldToEarlierWaiter(key, waiterId, waitTime, isPermit)
     -- A waiter for a semaphore has no use for the key of a mutex with the same name, and vice versa.
     if isPermitWaiter(otherId) ~= isPermit then return false end
 
-    if isSubscribed(otherId) and waiterAliveMs(key, otherId, waitTime) > 0 then
+    if isSubscribed(otherId) and waiterAliveMs(key, otherId) > 0 then
       -- The waiters ahead of this one are unresponsive, and must not get the reservation.
       for skipped = 1, i - 2, 2 do dequeue(key, head[skipped]) end
       reserveForNextWaiter(key)

@@ -1,6 +1,5 @@
 import { holderIdOf } from '../../../../lib/protocol/token';
 import {
-  LEGACY_WAITER_GRACE_MS,
   MAX_READERS,
   MIN_REINDEX_INTERVAL_MS,
   RESERVATION_MS,
@@ -37,7 +36,6 @@ import {
   forPermit,
   keepalive,
   LATER,
-  LEGACY,
   notice,
   POLLING,
   queue,
@@ -130,8 +128,6 @@ const SHARING: readonly Row[] = [
   },
 ];
 
-const IMPATIENT: Waiter = { ...WE, waitedMs: LEGACY_WAITER_GRACE_MS };
-
 /** A row in which the caller gets the free key although others are waiting for it. */
 function passes(rule: string, before: Keys, call: ScriptCall = READ): Row {
   return { rule, before, call, reply: 1, after: { ...before, key: text(OUR_READER) } };
@@ -175,14 +171,6 @@ const TAKING_TURNS: readonly Row[] = [
     call: READ,
     reply: ['taken', QUEUE_TTL, -1, '', '', null, FIRST.id],
   },
-  {
-    rule: 'defers to a writer without keepalives for the rest of the grace period',
-    before: { ...queue([LEGACY, WE]), ...keepalive(WE) },
-    call: wait(),
-    reply: ['taken', LEGACY_WAITER_GRACE_MS - WE.waitedMs, 1, '', '', null, LEGACY.id],
-  },
-  passes('passes a writer without keepalives after the grace period', queue([LEGACY]), wait(IMPATIENT)),
-  passes('passes a writer without keepalives that has departed', queue([{ ...LEGACY, id: 'departed0000 legacy' }])),
   passes('passes a writer that began to wait later', waiting([LATER]), wait()),
   passes('passes a writer that has departed', waiting([DEPARTED])),
   passes('passes a writer whose keepalive has expired', queue([FIRST])),
