@@ -4,14 +4,11 @@
  * They are symbols because applications extend `RedisLock`. The type declarations omit internal members, so a subclass
  * with a field named `closing` would compile, and then overwrite the member at run time.
  *
- * A recipe may get a lock from another copy of the package. That lock has the shared members too, unless it is of
- * another version. They only forward to `STATE`, but the recipes of earlier releases need them.
+ * A recipe may get a lock from another copy of the package. That lock has them too, unless it is of another release.
  */
 import { sharedSymbol } from '../contract/copies';
 
-export const STATE = Symbol('state');
+export const STATE: unique symbol = sharedSymbol('state') as never;
 export const LIFECYCLE: unique symbol = sharedSymbol('lifecycle') as never;
-export const OPTIONS: unique symbol = sharedSymbol('options') as never;
-export const OBSERVER: unique symbol = sharedSymbol('observer') as never;
 /** The method that warns of a misused call. */
 export const WARN: unique symbol = sharedSymbol('warn') as never;

@@ -78,7 +78,7 @@ function warnIfRestoredForPrefix(lock: RedisLock): void {
   const addresses = healthIfOpen(lock)?.mastersRestoredForPrefix.map(({ address }) => address) ?? [];
   if (addresses.length === 0) return;
   log(
-    `Restored only for the key prefix ${quoteKey(optionsOf(lock)?.keyPrefix ?? '')}: ${addresses.join(', ')}. ` +
+    `Restored only for the key prefix ${quoteKey(optionsOf(lock).keyPrefix)}: ${addresses.join(', ')}. ` +
       'These masters may lack the run markers of other services. Before the next restart, ' +
       'run "redlock status --all" without key_prefix, as a user that may read and write all keys',
   );
@@ -88,7 +88,7 @@ function warnIfRestoredForPrefix(lock: RedisLock): void {
  * A key that was copied from `redis-cli` already has the prefix. It then gets a second one, and a held lock looks free.
  */
 function warnIfPrefixIsRepeated(lock: RedisLock, key: string): void {
-  const prefix = optionsOf(lock)?.keyPrefix ?? '';
+  const prefix = optionsOf(lock).keyPrefix;
   if (prefix === '' || !key.startsWith(prefix)) return;
   log(
     `The command adds key_prefix itself, so it has looked for ${quoteKey(prefix + key)}. ` +

@@ -4,8 +4,6 @@ import { createHash } from 'node:crypto';
 export interface Script {
   readonly source: string;
   readonly sha: string;
-  /** Names the script to a `memory://` server. It is one of `MEMORY_IDS`, or empty if that server does not need it. */
-  readonly memoryId: string;
   /** Whether the reply contains whole lock tokens. Those are secrets, so such a reply must not be logged or traced. */
   readonly returnsTokens: boolean;
   /**
@@ -18,12 +16,9 @@ export interface Script {
 /** A key or another argument of a script. */
 export type ScriptArgument = string | number;
 
-export function defineScript(
-  source: string,
-  { memoryId = '', returnsTokens = false, isTimeCritical = false } = {},
-): Script {
+export function defineScript(source: string, { returnsTokens = false, isTimeCritical = false } = {}): Script {
   const sha = createHash('sha1').update(source).digest('hex');
-  return { source, sha, memoryId, returnsTokens, isTimeCritical };
+  return { source, sha, returnsTokens, isTimeCritical };
 }
 
 /** Returns a Redis glob pattern that matches only this text. */

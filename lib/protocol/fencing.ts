@@ -7,10 +7,9 @@ import { MasterError } from './errors';
 import { asArray, unexpectedReplyError, parseInteger } from './replies';
 import { type ScriptArgument, defineScript } from './Script';
 import { type Abstention, abstentionError } from './abstention';
-import { MEMORY_IDS } from './memoryIds';
 import { LUA } from './scripts.generated';
 
-export const WRITE_FENCING_TOKEN = defineScript(LUA.writeFencingToken, { memoryId: MEMORY_IDS.writeFencingToken });
+export const WRITE_FENCING_TOKEN = defineScript(LUA.writeFencingToken);
 
 /** One master's response to a fencing token. */
 export type FencingVerdict =

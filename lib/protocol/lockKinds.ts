@@ -13,7 +13,6 @@
  */
 import { defineScript, type Script, type ScriptArgument } from './Script';
 import { PERMIT_INFIX, PERMIT_WAITER, READER_WAITER } from './constants';
-import { MEMORY_IDS } from './memoryIds';
 import { LUA } from './scripts.generated';
 import { KIND_LENGTH, KIND_OFFSET, READER_KIND, SHARED_KIND_PREFIX } from './token';
 import type { QueueEntry } from './waitQueue';
@@ -41,10 +40,10 @@ export interface LockKind {
 /** A lock token has three digits for the size of its semaphore. */
 export const MAX_PERMITS = 1000;
 
-export const ACQUIRE_MUTEX = defineScript(LUA.acquireMutex, { memoryId: MEMORY_IDS.acquireMutex });
-export const ACQUIRE_MULTI = defineScript(LUA.acquireMulti, { memoryId: MEMORY_IDS.acquireMulti });
-export const ACQUIRE_READER = defineScript(LUA.acquireReader, { memoryId: MEMORY_IDS.acquireReader });
-export const ACQUIRE_PERMIT = defineScript(LUA.acquirePermit, { memoryId: MEMORY_IDS.acquirePermit });
+export const ACQUIRE_MUTEX = defineScript(LUA.acquireMutex);
+export const ACQUIRE_MULTI = defineScript(LUA.acquireMulti);
+export const ACQUIRE_READER = defineScript(LUA.acquireReader);
+export const ACQUIRE_PERMIT = defineScript(LUA.acquirePermit);
 
 /** A mutex, or the writer of a read-write lock. It is the only kind that may have several keys. */
 export const EXCLUSIVE: LockKind = {

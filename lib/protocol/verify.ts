@@ -5,10 +5,9 @@ import type { MasterError } from './errors';
 import { asArray } from './replies';
 import { type ScriptArgument, defineScript } from './Script';
 import { abstentionError } from './abstention';
-import { MEMORY_IDS } from './memoryIds';
 import { LUA } from './scripts.generated';
 
-export const VERIFY = defineScript(LUA.verify, { memoryId: MEMORY_IDS.verify });
+export const VERIFY = defineScript(LUA.verify);
 
 /** @param previousTokens the tokens that an adopted lock had before (see `README.md`), which a master may still have */
 export function encodeVerify(token: string, previousTokens: readonly string[]): readonly ScriptArgument[] {

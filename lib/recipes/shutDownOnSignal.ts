@@ -1,6 +1,6 @@
 /** `shutDownOnSignal`: lets the work of a service finish before its process exits. */
 import type { Server } from 'node:http';
-import { hasLifecycle } from '../api/addOns';
+import { isOfThisVersion } from '../api/addOns';
 import type { Lock } from '../api/Lock';
 import { describeValue, isDuration, isPresent } from '../contract/argumentChecks';
 import type { CancelSignal } from '../contract/CancelSignal';
@@ -69,7 +69,7 @@ export function shutDownOnSignal(lock: Lock, options: ShutdownOptions | null = n
 }
 
 function checkLock(lock: Partial<Lock> | null): void {
-  if (isPresent(lock) && hasLifecycle(lock)) return;
+  if (isOfThisVersion(lock)) return;
   throw badOptionError(null, `The first argument of shutDownOnSignal() ${describeWrongLock(lock)}`);
 }
 

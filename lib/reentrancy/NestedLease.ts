@@ -100,8 +100,8 @@ export class NestedLease implements Lease {
   }
 
   onExtension(callback: () => void): () => void {
-    const removers = this.#roots.map((root) => root.onExtension?.(callback));
-    return () => removers.forEach((remove) => remove?.());
+    const removers = this.#roots.map((root) => root.onExtension(callback));
+    return () => removers.forEach((remove) => remove());
   }
 
   async release(options?: ReleaseOptions | null): Promise<ReleaseOutcome> {

@@ -24,7 +24,7 @@ export class MemoryMaster implements Master {
     if (name === 'ZRANGE')
       return server.queues.waitersOf(key.replace('redlock:waiting:', '')).map(({ waiterId }) => waiterId);
     if (name === 'PUBSUB') return [...server.queues.subscribers.keys()];
-    const [, remainingMs, tokens] = server.run(READ_KEY.memoryId, [key], []) as [string, number, readonly string[]];
+    const [, remainingMs, tokens] = server.run(READ_KEY.sha, [key], []) as [string, number, readonly string[]];
     const [, token = null] = tokens;
     switch (name) {
       case 'GET':
@@ -34,9 +34,9 @@ export class MemoryMaster implements Master {
       case 'EXISTS':
         return Number(token !== null);
       case 'SET':
-        return server.run(ACQUIRE_MUTEX.memoryId, [key], [args[0] ?? '', args[3] ?? '']);
+        return server.run(ACQUIRE_MUTEX.sha, [key], [args[0] ?? '', args[3] ?? '']);
       case 'DEL':
-        return server.run(DELETE_ORPHAN.memoryId, [key], [token ?? '']);
+        return server.run(DELETE_ORPHAN.sha, [key], [token ?? '']);
     }
     throw new Error(`an in-memory master does not support ${name}`);
   }

@@ -8,5 +8,8 @@ export function refusalWith(fields: Partial<Refusal> = {}): Refusal {
 
 /** The refusal whose keys have the parts of this fingerprint, as in the replies of `acquireMulti.lua`. */
 export function refusalOfKeys(fingerprint: string, fields: Partial<Refusal> = {}): Refusal {
-  return { ...decodeRefusal(fingerprint.split(',').length, '', [100, 0, '', '', fingerprint]), ...fields };
+  const parts = fingerprint.split(',');
+  const awaited = parts.findIndex(Boolean) + 1;
+  const listElements = parts.length > 1 ? [[], awaited] : [];
+  return { ...decodeRefusal(parts.length, '', [100, 0, '', '', fingerprint, ...listElements]), ...fields };
 }

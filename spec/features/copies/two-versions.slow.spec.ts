@@ -1,71 +1,32 @@
 import { expect } from 'chai';
-import { MEMORY_IDS } from '../../../lib/protocol/memoryIds';
-import * as scripts from '../../../lib/protocol/scripts';
-import { LONG, useLocks, useMasters } from '../../support/locks';
-import { bundleOfLastRelease, lastRelease } from '../../upgrades/releasedVersions';
+import { ConfigException } from 'pip-services4-commons-node';
+import { campaign, oncePer, type RedisLock, shutDownOnSignal, singleFlight } from '../../../lib';
+import { addressesOf, GENEROUS_TIMEOUTS, LONG, thrownBy, useLocks, useMasters } from '../../support/locks';
+import { lastRelease } from '../../upgrades/releasedVersions';
 
-const miss = { get: () => null, compute: () => 42 };
-
+// If this fails after LAST_RELEASE has changed, raise the number in lib/contract/copies.ts.
 describe('The last release in the same process', () => {
-  const locks = useLocks();
-  const open = locks.opener(useMasters(1));
+  const masters = useMasters(1);
+  const open = useLocks().opener(masters);
+  let released: RedisLock;
+  beforeEach(() => void (released = new (lastRelease().RedisLock)(addressesOf(masters), GENEROUS_TIMEOUTS)));
+  afterEach(() => released.close());
 
-  it('runs its own recipes on a current lock', async () => {
-    const lock = await open();
-    const recipes = lastRelease();
+  it('is named as the reason why its lock or lease is refused', async () => {
+    const current = await open();
+    const within = await released.mutex('key').acquire();
+    const calls: readonly (() => unknown)[] = [
+      () => current.mutex('key').acquire({ within }),
+      () => oncePer(released.mutex('job'), LONG, () => {}),
+      () => campaign(released.mutex('leader'), () => {}, AbortSignal.abort()),
+      () => singleFlight(released),
+      () => shutDownOnSignal(released),
+    ];
 
-    expect(await recipes.oncePer(lock.mutex('job'), LONG, () => 'done')).to.equal('done');
-    expect(await recipes.singleFlight(lock)('price', miss)).to.equal(42);
-  });
-
-  for (const creator of ['released', 'current']) {
-    it(`shares a memory:// server that the ${creator} version has created`, async () => {
-      const uri = `memory://created-by-${creator}`;
-      const released = new (lastRelease().RedisLock)(uri);
-      const current = locks.create({ connection: { uri } });
-      try {
-        const [first, second] = creator === 'released' ? [released, current] : [current, released];
-        const lease = await first.mutex('key').acquire();
-        expect(await second.mutex('key').tryAcquire()).to.equal(null);
-        await lease.release();
-
-        expect(await second.mutex('key').withLock(() => 'locked')).to.equal('locked');
-      } finally {
-        await released.close();
-      }
-    });
-
-    it(`runs every kind of lock on a memory:// server that the ${creator} version has created`, async () => {
-      const uri = `memory://all-kinds-of-${creator}`;
-      const released = new (lastRelease().RedisLock)(uri);
-      const current = locks.create({ connection: { uri } });
-      try {
-        const [first, second] = creator === 'released' ? [released, current] : [current, released];
-        await first.open(null);
-
-        await second.semaphore('permits', 1).acquire();
-        await second.readWriteLock('read').read.acquire();
-        await second.mutex(['a', 'b']).acquire();
-
-        expect(await first.semaphore('permits', 1).tryAcquire()).to.equal(null);
-        expect(await first.readWriteLock('read').write.tryAcquire()).to.equal(null);
-        expect(await first.mutex('b').tryAcquire()).to.equal(null);
-        // The second version has to decode the refusal of the first one's server.
-        const refusal = await second.mutex(['0', 'b']).acquire({ timeout: 0 }).catch(String);
-        expect(refusal).to.match(/whose key "b" is held by \S+\/\d+/);
-      } finally {
-        await released.close();
-      }
-    });
-  }
-
-  it('has the same id for each script that memory:// runs', () => {
-    // eslint-disable-next-line @typescript-eslint/no-require-imports
-    const released = require(bundleOfLastRelease('protocol/scripts')) as typeof scripts;
-    const idsOf = ({ PRELOADED_SCRIPTS }: typeof scripts): readonly string[] =>
-      PRELOADED_SCRIPTS.map(({ memoryId }) => memoryId).filter((id) => id !== '');
-
-    expect(idsOf(scripts)).to.have.members(Object.values(MEMORY_IDS));
-    expect(idsOf(released)).to.include.members(Object.values(MEMORY_IDS));
+    expect(await current.mutex('key').tryAcquire()).to.equal(null);
+    for (const call of calls) {
+      const { message } = await thrownBy(Promise.resolve().then(call), ConfigException, 'BAD_OPTION');
+      expect(message).to.include('another version');
+    }
   });
 });

@@ -42,7 +42,7 @@ describe('The memory:// server at the limits of the scripts', () => {
 
   /** Runs a script on both servers, and returns the reply of the real one first. */
   async function run({ script, keys, args }: ScriptCall, memoryArgs = args): Promise<[Reply, Reply]> {
-    const reply = memory.run(script.memoryId, keys, memoryArgs);
+    const reply = memory.run(script.sha, keys, memoryArgs);
     return [await real.call('EVAL', script.source, keys.length, ...keys, ...args, ''), reply] as [Reply, Reply];
   }
 

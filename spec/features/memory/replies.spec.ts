@@ -89,7 +89,7 @@ describe('The memory:// server', () => {
       const { script, keys, args } = call;
       // The admission proof is empty, as it is for any single master.
       const expected = await real.call('EVAL', withLongTimes(script.source), keys.length, ...keys, ...args, '');
-      const reply = memory.run(script.memoryId, keys, random.encode({ queueTtlMs, sharesClock: true }).args);
+      const reply = memory.run(script.sha, keys, random.encode({ queueTtlMs, sharesClock: true }).args);
       expectSame(comparable(script, expected), comparable(script, reply), JSON.stringify(toOperation(call)));
     }
   };

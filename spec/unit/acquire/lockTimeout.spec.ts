@@ -153,24 +153,6 @@ describe('The cause that LOCK_TIMEOUT names for a list', () => {
         [list('h1,?data', 1, [1, 90, BILLING], [2, -1, ''])],
         /"a" is held by billing for another 90 ms.* the key "b" has no expiry/,
       ],
-      [
-        'each busy key, if a memory:// server of an earlier release describes none',
-        EXCLUSIVE,
-        [[...HELD, 'h1,h2']],
-        /"a" is held by billing \(.*"b" is held by another holder:/,
-      ],
-      [
-        'the holder of a later key, if such a server has queued the call there because the first has a reader',
-        EXCLUSIVE,
-        [[...HELD, 'r1,h1']],
-        /"b" is held by billing \(.*"a" is held by another holder:/,
-      ],
-      [
-        'the reservation of a later key in that case',
-        EXCLUSIVE,
-        [[90, 0, '', '', 'r1,next:']],
-        /"b" is reserved for a waiter, .*"a" is held by another holder:/,
-      ],
     ],
   );
 

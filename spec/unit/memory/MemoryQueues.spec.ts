@@ -19,7 +19,7 @@ describe('A wait queue on memory://', () => {
     const queueEntry = { waiterId, startedMs, sharesClock: true, queueTtlMs: 5000, reserveMs: 0, slowHolderId: '' };
     const args = encodeAcquire({ keys: ['key'], token: newToken(), ttlMs: 60_000, fencingToken: null, queueEntry });
     clock.tick(pauseMs);
-    server.run(ACQUIRE_MUTEX.memoryId, ['key'], args);
+    server.run(ACQUIRE_MUTEX.sha, ['key'], args);
   }
 
   beforeEach(() => {

@@ -6,7 +6,7 @@ import { OURS, TTL } from '../../features/protocol/fixtures/locks';
 describe('MemoryServer', () => {
   it('deletes an orphaned lock, unless its keepFor has not ended', () => {
     const server = new MemoryServer();
-    const run = ({ script, keys, args }: ScriptCall): unknown => server.run(script.memoryId, keys, args);
+    const run = ({ script, keys, args }: ScriptCall): unknown => server.run(script.sha, keys, args);
     run(acquireCall({ keys: ['key'], token: OURS, ttlMs: TTL, fencingToken: null, queueEntry: null }));
 
     expect(run(deleteOrphanCall(['key'], OURS, TTL))).to.equal(0);
