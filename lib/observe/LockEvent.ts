@@ -74,10 +74,9 @@ export type LockEvent =
   | (LockFields & { readonly kind: 'extended' })
   /**
    * Too few masters confirmed an extension or renewal. If this continues, the lock is lost when its validity ends.
-   * `isNews` is false if any lock of this instance recently failed for the same reason, so that an outage is logged
-   * once.
+   * Unlike `why`, `cause` is the same for all failures in which each master has the same kind of fault.
    */
-  | (LockFields & { readonly kind: 'not-extended'; readonly why: string; readonly isNews: boolean })
+  | (LockFields & { readonly kind: 'not-extended'; readonly why: string; readonly cause: string })
   | (LockFields & { readonly kind: 'released'; readonly heldMs: number })
   | (LockFields & { readonly kind: 'lost'; readonly why: string })
   /** `forceRelease` took a lock away from its holder. */

@@ -6,15 +6,28 @@ import { findComponents, type IReferences } from '../contract/References';
 import type { ILogger, ITracer } from '../contract/component';
 import { diagnosticsChannelSink, tracerSink } from './tracing';
 import { ignoreRejection, type EventSink, type LockEvent, type WarningFields } from './LockEvent';
-import { formatWarning, loggerSink, plainLoggerSink, type PlainLogger, processWarningSink } from './logging';
+import {
+  FAULT_QUIET_MS,
+  formatWarning,
+  loggerSink,
+  plainLoggerSink,
+  type PlainLogger,
+  processWarningSink,
+} from './logging';
 import { limitLosses } from './lossLimit';
 import { countersSink, type PlainCounters, startCounters } from './metrics';
 import { instrumentation } from './telemetry';
+import { WarningHistory } from './WarningHistory';
 
 /** The options `logger` and `counters`. */
 export interface ObserverOptions {
   readonly logger: PlainLogger | null;
   readonly counters: PlainCounters | null;
+}
+
+interface WarningOptions extends Partial<WarningFields> {
+  /** After this time, the same cause is reported again. By default, it never is. */
+  readonly quietMs?: number;
 }
 
 /**
@@ -24,7 +37,7 @@ export interface ObserverOptions {
 export class Observer {
   readonly #sinks: readonly EventSink[];
   readonly #sinksWithoutLogs: readonly EventSink[];
-  readonly #warnedCauses = new Set<string>();
+  readonly #history = new WarningHistory();
   readonly hasCounters: boolean;
   /** Null unless repeated warnings are being suppressed. */
   #loggedWarnings: Set<string> | null = null;
@@ -81,6 +94,8 @@ export class Observer {
   }
 
   #isRepetition(event: LockEvent): boolean {
+    // An outage fails the renewals of all leases, several times each.
+    if (event.kind === 'not-extended') return !this.#history.admit(`not extended: ${event.cause}`, FAULT_QUIET_MS);
     const logged = this.#loggedWarnings;
     if (logged === null) return false;
     // Once the log has said that a master is back, it must also report that master's next failure.
@@ -90,10 +105,9 @@ export class Observer {
   }
 
   /** Emits one warning for each `cause`, so that a flapping master or a repeated call cannot flood the log. */
-  warnOnce(message: string, cause = message, context: ContextLike = null, fields?: WarningFields): void {
-    if (this.#warnedCauses.has(cause)) return;
-    this.#warnedCauses.add(cause);
-    this.emit({ kind: 'warning', context, message, ...fields });
+  warnOnce(message: string, cause = message, context: ContextLike = null, options: WarningOptions = {}): void {
+    const { quietMs = Infinity, ...fields } = options;
+    if (this.#history.admit(cause, quietMs)) this.emit({ kind: 'warning', context, message, ...fields });
   }
 
   /** Like {@link warnOnce}, for advice about a server's settings, which the command keeps out of cron's mail. */

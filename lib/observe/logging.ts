@@ -3,36 +3,28 @@ import type { ILogger } from '../contract/component';
 import { toContext } from '../contract/Context';
 import { abridgeKey, printable } from '../contract/printable';
 import type { EventSink, LockEvent } from './LockEvent';
+import { WarningHistory } from './WarningHistory';
 
 /** The value of the `logger` option. It has at least one of `warn` and `warning`. */
 export type PlainLogger = {
   readonly [Level in 'error' | 'warn' | 'warning' | 'info' | 'debug']?: (message: string) => unknown;
 };
 
-/** Limits the memory used to suppress repeated warnings. */
-const MAX_WARNED_KEYS = 1_000;
+/** While a fault lasts or keeps recurring, it is logged once in this time. */
+export const FAULT_QUIET_MS = 60_000;
 
 /**
- * The fallback if there is no logger: emits warnings through `process.emitWarning`. A warning about a lost or expired
- * lock is not repeated for the same key until that key is released on time. Otherwise, a job that always exceeds its
- * TTL would flood the output.
+ * The fallback if there is no logger: emits warnings through `process.emitWarning`. It leaves out repetitions of a
+ * warning about a lost or expired lock, because a loop that always exceeds its TTL would flood the output.
  */
 export function processWarningSink(prefix: string): EventSink {
-  const lastWarningByKey = new Map<string, string>();
+  const losses = new WarningHistory();
   return (event) => {
-    if (event.kind === 'released') lastWarningByKey.delete(event.key);
     // Report recovery too. Otherwise the last line about a master would still say that it cannot vote.
     const isBack = event.kind === 'master-ready' && event.isBack;
     const message = isBack ? `Redis master ${event.label} can vote again` : formatWarning(event);
     if (message === null) return;
-    if (event.kind === 'gone' || event.kind === 'lost') {
-      if (lastWarningByKey.get(event.key) === message) return;
-      // Deleting first moves the key to the end of the map, so that the least recently warned key is evicted.
-      lastWarningByKey.delete(event.key);
-      lastWarningByKey.set(event.key, message);
-      const [oldest] = lastWarningByKey.keys();
-      if (lastWarningByKey.size > MAX_WARNED_KEYS && oldest !== undefined) lastWarningByKey.delete(oldest);
-    }
+    if ((event.kind === 'gone' || event.kind === 'lost') && !losses.admit(message, FAULT_QUIET_MS)) return;
     if (event.kind === 'warning' && event.code !== undefined) {
       // Only a warning that is emitted as an Error can carry fields other than its code.
       const { code, ttlMs } = event;
@@ -60,8 +52,7 @@ export function formatWarning(event: LockEvent): string | null {
     return `Lock ${abridgeKey(event.key)} ${problem}`;
   }
   if (event.kind === 'lost') return `Lost lock ${abridgeKey(event.key)} while it was held: ${event.why}`;
-  if (event.kind === 'not-extended')
-    return event.isNews ? `Lock ${abridgeKey(event.key)} could not be renewed: ${event.why}` : null;
+  if (event.kind === 'not-extended') return `Lock ${abridgeKey(event.key)} could not be renewed: ${event.why}`;
   if (event.kind === 'master-refusing')
     return `Redis master ${event.label} is rejecting all locks: ${event.fault} (${printable(event.message)})`;
   if (event.kind === 'master-unavailable')

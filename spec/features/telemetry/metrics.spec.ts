@@ -52,7 +52,7 @@ describe('The OpenTelemetry metrics', () => {
       { kind: 'forced', ...ofLock, owner: 'owner' },
       { kind: 'failed', context: null, operation: 'acquire', error: new Error('failed'), tookMs: 1 },
       { kind: 'timed-out', ...ofLock, waitedMs: 1 },
-      { kind: 'not-extended', ...ofLock, why: 'no quorum', isNews: true },
+      { kind: 'not-extended', ...ofLock, why: 'no quorum', cause: 'timeout' },
       { kind: 'master-unavailable', ...ofMaster },
       { kind: 'master-refusing', ...ofMaster },
       { kind: 'master-recovering', ...ofMaster },

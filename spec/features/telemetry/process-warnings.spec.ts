@@ -85,7 +85,7 @@ describe('A lock without a logger', () => {
     expect(warnings[0]).to.include(labelOf(2)).and.include(': wrong-password (');
   });
 
-  it('warns once about late releases of a key, until that key is released in time', async () => {
+  it('does not repeat a warning about a late release at once', async () => {
     const lock = await open();
     await untilReady(lock);
     const releaseLate = async (key: string): Promise<void> => {
@@ -99,10 +99,6 @@ describe('A lock without a logger', () => {
     await releaseLate('other');
     await until(() => lateWarnings().join().includes(' other '), 'the last warning is logged');
     expectWording(lateWarnings()).to.match(/^.* key .*\n.* other .*$/);
-    await lock.acquireLock('123', 'key', LONG);
-    await lock.releaseLock('123', 'key');
-    await releaseLate('key');
-    await until(() => lateWarnings().length === 3, 'the warning is logged again');
   });
 
   it('prefixes each warning with its name, unless that is `default`', async () => {

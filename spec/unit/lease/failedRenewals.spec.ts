@@ -1,4 +1,6 @@
 import { expect } from 'chai';
+import type { Lease } from '../../../lib';
+import { codeOf } from '../../support/codeOf';
 import { useVirtualMasters } from '../../support/virtualMasters';
 
 const TTL_MS = 1_000;
@@ -15,15 +17,23 @@ describe('A lease on masters that do not reply', () => {
     expect(signal.reason).to.have.property('message').that.includes('masters').and.not.includes('event loop');
   });
 
-  it('does not let the list of causes that were logged grow without limit', async () => {
-    const mutex = (await masters.open()).mutex('key', { ttl: 5 * TTL_MS });
-    const lease = await masters.run(mutex.acquire());
-    const { extendFailureTimes } = await mutex.session({});
-    for (let cause = 0; cause < 1_000; cause++) extendFailureTimes.set(String(cause), performance.now());
-    for (const server of masters.all) server.hang(2 * TTL_MS);
-    const error = await masters.run(lease.extend(5 * TTL_MS).catch((reason: unknown) => reason));
+  it('is logged once a minute while its extensions fail, together with all other leases', async () => {
+    const warnings: string[] = [];
+    const lock = await masters.open({ restart_guard: 0, logger: { warn: (line: string) => warnings.push(line) } });
+    const acquire = (key: string): Promise<Lease> => masters.run(lock.acquireLease(null, key, 200 * TTL_MS));
+    const leases = [await acquire('a'), await acquire('b')];
+    const countAfterFailures = async (): Promise<number> => {
+      for (const lease of leases) expect(await masters.run(codeOf(lease.extend(200 * TTL_MS)))).to.equal('NO_QUORUM');
+      return warnings.filter((line) => line.includes('could not be renewed')).length;
+    };
+    for (const server of masters.all) server.hang(150 * TTL_MS);
+    // By then, the kind of each master's fault has stopped changing.
+    await masters.advance(30 * TTL_MS);
 
-    expect(error).to.have.property('code', 'NO_QUORUM');
-    expect(extendFailureTimes.size).to.equal(1);
+    expect(await countAfterFailures()).to.equal(1);
+    await masters.advance(30 * TTL_MS);
+    expect(await countAfterFailures()).to.equal(1);
+    await masters.advance(31 * TTL_MS);
+    expect(await countAfterFailures()).to.equal(2);
   });
 });
