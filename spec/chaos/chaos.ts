@@ -8,20 +8,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onProcessExit } from '../support/onProcessExit';
 import { removeFolder } from '../support/removeFolder';
-import { canLimitCpu } from './cpu/limitCpu';
-import { describeTally } from './cpu/report';
-import { runBurst } from './cpu/run';
-import { BURST_LIMIT_MS, findViolations } from './cpu/verdict';
 import { runCrowd } from './crowd/run';
 import { isClean } from './checker';
-import {
-  HELP,
-  parseCommand,
-  type ChaosOptions,
-  type CpuOptions,
-  type CrowdOptions,
-  type OverloadOptions,
-} from './options';
+import { HELP, parseCommand, type ChaosOptions, type CrowdOptions, type OverloadOptions } from './options';
 import { openRedlock, openThisLibrary, type OpenInstance } from './overload/instances';
 import { describeOverload } from './overload/report';
 import { runOverload } from './overload/run';
@@ -55,8 +44,6 @@ async function main(): Promise<number> {
       return withTimeLimit(crowdMs(command.options), command.options, () => runCrowds(command.options));
     case 'overload':
       return compareUnderOverload(command.options);
-    case 'cpu':
-      return compareUnderCpuLimit(command.options);
   }
 }
 
@@ -131,29 +118,6 @@ async function compareUnderOverload(options: OverloadOptions): Promise<number> {
   const redlock = await measure('redlock', openRedlock);
   console.log(`\n${describeOverload(ours, redlock)}`);
   return hasPassed(ours) ? 0 : 1;
-}
-
-async function compareUnderCpuLimit(options: CpuOptions): Promise<number> {
-  if (!canLimitCpu()) {
-    console.error('--cpu needs Linux, because it reads the CPU time of its clients from /proc');
-    return 2;
-  }
-  console.log(`Node.js ${process.versions.node}. Each client may use ${options.percent}% of a core.`);
-  let areAllClean = true;
-  for (const masters of options.sizes) {
-    for (const burst of options.bursts) {
-      log(`${burst.name}: ${burst.calls} calls, ${masters} master(s)`);
-      const tallies = await withTimeLimit(BURST_LIMIT_MS, { sizes: [masters] }, () =>
-        runBurst(burst, masters, options),
-      );
-      for (const tally of tallies) console.log(describeTally(burst, tally));
-      const violations = findViolations(tallies);
-      for (const violation of violations) console.log(`  violation: ${violation}`);
-      areAllClean &&= violations.length === 0;
-    }
-  }
-  console.log(areAllClean ? 'No violation was found.' : 'Violations were found.');
-  return areAllClean ? 0 : 1;
 }
 
 // Exit explicitly, so that a handle left open by a fault cannot delay the result.

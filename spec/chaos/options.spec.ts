@@ -1,5 +1,4 @@
 import { expect } from 'chai';
-import { APIS, BURSTS } from './cpu/bursts';
 import { parseCommand } from './options';
 
 const optionsOf = (...args: readonly string[]) => {
@@ -43,20 +42,6 @@ describe('The options of a chaos run', () => {
     });
   });
 
-  it('run every burst through every API with --cpu, on one master and on three', () => {
-    expect(parseCommand(['--cpu', '25'])).to.deep.equal({
-      kind: 'cpu',
-      options: { percent: 25, sizes: [1, 3], bursts: BURSTS, apis: APIS },
-    });
-  });
-
-  it('select a single row of --cpu', () => {
-    expect(parseCommand('--cpu 10 --burst one-key --api drop-in --masters 3'.split(' '))).to.deep.equal({
-      kind: 'cpu',
-      options: { percent: 10, sizes: [3], bursts: [BURSTS[0]], apis: ['drop-in'] },
-    });
-  });
-
   for (const args of [
     ['--seconds', '4'],
     ['--seconds', '1e3'],
@@ -75,13 +60,6 @@ describe('The options of a chaos run', () => {
     ['--overload', '60', '--seconds', '29'],
     ['--overload', '60', '--crowd', '9'],
     ['--overload', '60', '--no-guard'],
-    ['--cpu', '0.25'],
-    ['--cpu', '25', '--burst', 'one'],
-    ['--cpu', '25', '--api', 'redlock'],
-    ['--cpu', '25', '--overload', '60'],
-    ['--cpu', '25', '--seconds', '30'],
-    ['--burst', 'one-key'],
-    ['--api', 'facade'],
     ['--hang', '2'],
     ['--timeout', '5000'],
     ['--colour', 'red'],

@@ -1,7 +1,5 @@
 /** The command-line options of `npm run chaos`. */
 import { parseArgs } from 'node:util';
-import { type Api, APIS, type Burst, BURSTS } from './cpu/bursts';
-import { MIN_PERCENT } from './cpu/verdict';
 
 export interface ChaosOptions {
   /** The total duration of the schedules for all sets of masters. */
@@ -31,24 +29,13 @@ export interface OverloadOptions extends Pick<ChaosOptions, 'seed'> {
   readonly seconds: number;
 }
 
-/** The options of `--cpu`, which makes bursts of calls in processes with a CPU limit. */
-export interface CpuOptions extends Pick<ChaosOptions, 'sizes'> {
-  /** The share of one core that each process may use. */
-  readonly percent: number;
-  readonly bursts: readonly Burst[];
-  readonly apis: readonly Api[];
-}
-
 /** The parsed command line. */
 export type Command =
   | { readonly kind: 'run'; readonly options: ChaosOptions }
   | { readonly kind: 'crowd'; readonly options: CrowdOptions }
   | { readonly kind: 'overload'; readonly options: OverloadOptions }
-  | { readonly kind: 'cpu'; readonly options: CpuOptions }
   | { readonly kind: 'help' }
   | { readonly kind: 'invalid'; readonly reason: string };
-
-const BURST_NAMES = BURSTS.map(({ name }) => name);
 
 export const HELP = `Usage: npm run chaos -- [options]
 
@@ -73,23 +60,13 @@ library does not recover, or loses a lock. If this process stalls near the end, 
   --seconds <n>   for how long the calls go on after the hang, 30 to 600 (default: 30)
   --masters <n>   number of masters, 1 to 7 (default: 3)
 
-With --cpu, processes with a CPU limit start hundreds of calls at once. One process uses redlock, and one uses each API
-of this library, with equal retry settings. It is a violation if an API serves less than ${MIN_PERCENT}% of what redlock serves in
-a burst. This needs Linux, and an idle machine with CPU time for four such processes and the masters.
-
-  --cpu <n>       the limit of each process, as a percentage of one core, 5 to 100; 25 is a container's 250m
-  --burst <name>  run only this burst: ${BURST_NAMES.join(', ')}
-  --api <name>    run only this API beside redlock: ${APIS.join(', ')}
-  --masters <n>   number of masters, 1 to 7 (default: 1, then 3)
-
 Exit code: 0 if no violation was found, 1 otherwise, 2 for invalid options.
 `;
 
 export function parseCommand(args: readonly string[]): Command {
   try {
-    const { values, tokens } = parseArgs({
+    const { values } = parseArgs({
       args: [...args],
-      tokens: true,
       options: {
         seconds: { type: 'string', default: '30' },
         seed: { type: 'string' },
@@ -99,26 +76,10 @@ export function parseCommand(args: readonly string[]): Command {
         overload: { type: 'string' },
         hang: { type: 'string' },
         timeout: { type: 'string' },
-        cpu: { type: 'string' },
-        burst: { type: 'string' },
-        api: { type: 'string' },
         help: { type: 'boolean', default: false },
       },
     });
     if (values.help) return { kind: 'help' };
-    if (values.cpu !== undefined) {
-      if (tokens.some((token) => token.kind === 'option' && !['cpu', 'burst', 'api', 'masters'].includes(token.name)))
-        throw new Error('--cpu takes only --burst, --api and --masters');
-      const burstNames = oneOrAll('--burst', values.burst, BURST_NAMES);
-      const options: CpuOptions = {
-        percent: wholeNumber('--cpu', values.cpu, 5, 100),
-        sizes: values.masters === undefined ? [1, 3] : [wholeNumber('--masters', values.masters, 1, 7)],
-        bursts: BURSTS.filter(({ name }) => burstNames.includes(name)),
-        apis: oneOrAll('--api', values.api, APIS),
-      };
-      return { kind: 'cpu', options };
-    }
-    if ((values.burst ?? values.api) !== undefined) throw new Error('--burst and --api need --cpu');
     const seed =
       values.seed === undefined
         ? Math.floor(Math.random() * 2 ** 32)
@@ -155,12 +116,6 @@ export function parseCommand(args: readonly string[]): Command {
 /** The first sentence of an error's message. `parseArgs` appends advice that does not apply here. */
 export function firstSentence({ message }: Error): string {
   return message.split(/\.?\n|\. /)[0] ?? '';
-}
-
-function oneOrAll<T extends string>(name: string, value: string | undefined, choices: readonly T[]): readonly T[] {
-  const chosen = choices.filter((choice) => value === undefined || choice === value);
-  if (chosen.length > 0) return chosen;
-  throw new Error(`${name} takes one of ${choices.join(', ')}, not "${value}"`);
 }
 
 function wholeNumber(name: string, value: string, min: number, max: number): number {
