@@ -81,13 +81,10 @@ export class NestedLease implements Lease {
     return Math.min(...this.#roots.map((root) => root.remainingMaxHoldMs()));
   }
 
-  extend(ttl: number): Promise<void> & Promise<this> {
-    const extend = async (): Promise<this> => {
-      checkTtl(this.#context, ttl);
-      await this.renew(() => ttl);
-      return this;
-    };
-    return extend() as Promise<void> & Promise<this>;
+  async extend(ttl: number): Promise<this> {
+    checkTtl(this.#context, ttl);
+    await this.renew(() => ttl);
+    return this;
   }
 
   /** @param chooseTtl is called when each root's extension starts, and returns the TTL to extend it to */
