@@ -1,6 +1,6 @@
 /**
- * Converts a guard record of format 1, or of format 2 without crash vectors. No other code of the admission meets such
- * a record. Its processes must have stopped, because nothing waits for their rounds or recoveries.
+ * Converts a guard record of format 1 or of early format 2, so that no other code of the admission meets such a
+ * record. Its processes must have stopped, because nothing waits for their rounds or recoveries.
  *
  * Locks, run markers and the fencing counter are stored alike in all formats, and stay as they are. But an old record
  * cannot show that its master has lost none of them. So it becomes that of a master which has restarted while our

@@ -12,7 +12,7 @@ import { until } from '../../support/until';
 /** A handshake without an upload stays below this, and the scripts are many times larger. */
 const HANDSHAKE_BYTES = 5000;
 
-/** The rules that earlier releases recommended. They lack `+script|exists`. */
+/** The rules of a user who lacks `+script|exists`. */
 const RULES = (
   'on >secret ~* &* +eval +evalsha +exists +get +set +del +type +pttl +hget +hmget +hset +time +hello +info ' +
   '+client|id +client|info +client|kill +script|load'

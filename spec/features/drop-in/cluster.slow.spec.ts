@@ -33,7 +33,7 @@ describe('Redlock on a Redis Cluster, next to hosts that run the redlock package
   let redis: Cluster;
   let oldHost: OldRedlock;
   let newHost: Redlock;
-  /** Holds only the keys in the voting slots, as earlier releases of the `Redlock` class do. */
+  /** Holds only the keys in the voting slots, and not the plain ones. */
   let quorumOnly: RedisLock;
   const clients: Cluster[] = [];
 

@@ -145,7 +145,7 @@ describe('A job that runs once per period', () => {
     expect(await later).to.equal(null);
   });
 
-  it('is skipped if a host with an older release has run it and retained the lock', async () => {
+  it('is skipped while its lock is kept', async () => {
     const lease = await host().acquire();
     await lease.release({ keepFor: PERIOD_MS });
 

@@ -59,7 +59,7 @@ describe('The TLS settings in the socket section of node-redis', () => {
     expect(await lockWith({ url: `${url}?${query.join('&')}`, socket })).to.eql(['connection.socket.ca']);
   });
 
-  it('cause only a warning if the lock cannot use them, as in earlier releases', async () => {
+  it('cause only a warning if the lock cannot use them', async () => {
     const unusable = [{ cert }, { key }, { ca: '/no/such/file' }, { servername: 'a:1' }, { rejectUnauthorized: 0 }];
     for (const connection of [...unusable.map((socket) => ({ url, socket })), { uri: url, socket: { ca } }]) {
       const config = parseConfig(connection);

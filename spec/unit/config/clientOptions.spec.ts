@@ -228,7 +228,7 @@ describe('The options of Redis clients', () => {
     });
   }
 
-  it("give way to this library's own settings, as they have in earlier releases", async () => {
+  it("give way to this library's own settings", async () => {
     const foreign = { socket: NODE, path: '/run/redis.sock', database: 0 };
     expect(await masterOf(parseConfig({ host: 'a', db: 1, ...foreign }))).to.include({ address: 'a:6379', db: 1 });
     const group = { sentinels: [NODE], master_name: 'm', name: 'orders' };

@@ -63,7 +63,7 @@ describe('A healthy schedule', function () {
     await clock.tickAsync(11 * HOUR_MS);
 
     for (const { key } of schedules) expect(runs.filter((ran) => ran === key).length, key).to.be.at.least(2);
-    // `close` has always reported the jobs that outlast its drain.
+    // `close` reports the jobs that outlast its drain.
     expect(warnings.filter((text) => !text.includes('close'))).to.eql([]);
   });
 });

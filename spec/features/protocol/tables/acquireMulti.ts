@@ -196,7 +196,7 @@ const TAKING_ROWS: readonly Row[] = [
   ),
   neverTakes('the reservation of an older list', reservedForList(FIRST, 'b'), B_IS_RESERVED),
   neverTakes('the reservation of a list of the same age', reservedForList(SAME_AGE, 'b'), B_IS_RESERVED),
-  neverTakes('the reservation of a call for one key, or of an earlier release', reservedFor(LATER, 'b'), B_IS_RESERVED),
+  neverTakes('the reservation of a call for one key', reservedFor(LATER, 'b'), B_IS_RESERVED),
   neverTakes('a held key', { b: text(THEIRS), ...listKeepalive(LATER, 'b') }, B_IS_TAKEN),
   neverTakes('a held key along with a reserved one', { b: text(THEIRS), ...reservedForList(LATER, 'c') }, B_IS_TAKEN),
   neverTakes('a key with readers', { b: TWO_READERS, ...listKeepalive(LATER, 'b') }, onlyB(SHARED, 0)),
