@@ -4,7 +4,16 @@
  * application's tests.
  */
 
-import { areTimersNative, isFromRemovedFakeTimers, timerGeneration } from './fakeTimers';
+import {
+  areTimersNative,
+  areTimersReal,
+  isFromRemovedFakeTimers,
+  isImmediateReal,
+  timerGeneration,
+} from './fakeTimers';
+
+/** False under fake timers, where a wait that only a timer can end would hang the application's test. */
+export const doTimersFire = (): boolean => areTimersReal() && isImmediateReal();
 
 /** Remembers which timer functions were installed when an operation began. */
 export class TimerOrigin {

@@ -154,14 +154,11 @@ export class Shutdown {
     console.error(
       `The shutdown ${reason} while waiting for ${[...names].join(', ')}. ${describeLocksInUse(this.#locks)}`,
     );
-    // A listener of `exit` may call `close`, as a Pip.Services container does. That call then joins this drain, instead
-    // of releasing the locks.
-    for (const lock of this.#locks) void drain(lock);
     process.exit(1);
   }
 }
 
-/** The drain never runs out, because `close` would then release the locks of running work. */
+/** The drain never runs out, because `close` would then tell running work to stop. */
 function drain(lock: Lock): Promise<void> {
   return lock.close(null, { drain: MAX_TIMER_MS });
 }
