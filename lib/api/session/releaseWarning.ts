@@ -23,3 +23,11 @@ export function warnIfHeldAsLease({ localQueues, leases, observer }: Session, co
     observer.warnOnce(message, 'releaseLock of a lease', context);
   });
 }
+
+/** Call this when `releaseLock` has left another request's lock alone. */
+export function warnOfOtherHolder({ observer }: Session, context: ContextLike, key: string): void {
+  const message =
+    `releaseLock() has not released ${quoteKey(key)}, because a call with another context holds it. This caller's ` +
+    'acquire has failed, or its lock has ended. To release the lock for its holder, pass null as the context';
+  observer.warnOnce(message, 'releaseLock of another request', context);
+}
