@@ -68,7 +68,7 @@ export type Fenced<Options extends TryLeaseOptions> = Options & { readonly fenci
 export interface LeaseOptions extends TryLeaseOptions {
   /**
    * How long to wait for the lock before throwing `LOCK_TIMEOUT`, in ms. Zero makes one attempt, and `Infinity` waits
-   * until the lock is acquired. A configured `options.retries` can end a finite timeout early.
+   * until the lock is acquired.
    *
    * Without a timeout, the call waits for `options.retries` × `options.retry_timeout`, about 300 ms by default. That
    * time restarts whenever the lock changes hands. A nested `withLock` that re-enters a lock and waits for its turn

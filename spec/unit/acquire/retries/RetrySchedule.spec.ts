@@ -25,7 +25,7 @@ describe('RetrySchedule and CallBudget', () => {
 
   /** @param retries undefined if `options.retries` is not configured */
   function scheduleOf(timeoutMs: number | null, retries?: number, jitterMs = 0): RetrySchedule {
-    const budget = { retries: retries ?? 3, retriesAreSet: retries !== undefined };
+    const budget = { retries: retries ?? 3, limitsTimeout: retries !== undefined };
     const delays = { retryTimeoutMs: DELAY_MS, retryJitterMs: jitterMs };
     return new RetrySchedule(budgetOf(timeoutMs, { ...budget, ...delays }));
   }
