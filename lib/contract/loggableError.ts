@@ -1,17 +1,17 @@
 /** Keeps secrets out of the log when a credential function, a credential store or discovery fails. */
+import { isLockError } from './ErrorCode';
 
-/** The errors of `JSON.parse`, `js-yaml` and `yaml`. They quote their input, which here is probably the secret. */
-const PARSER_ERRORS: readonly unknown[] = ['SyntaxError', 'YAMLException', 'YAMLParseError'];
+/** A class name or a code, such as `SyntaxError`, `ENOENT` or 403. */
+const LABEL = /^\w{1,60}$/;
 
 /**
- * Returns a substitute for the error of a parser, and for an error that wraps one. Any other is returned unchanged,
- * because the log may be the only place that tells an operator why the lock does not open.
+ * Returns a substitute for any error of the application. Its message may quote a command line, an address or the input
+ * of a parser, and its fields may hold a request with its headers. The caller still gets the original.
  */
-export function loggableError<T>(error: T): T | Error {
-  const { name, message, cause } = (error ?? {}) as Partial<Error> & { readonly cause?: Partial<Error> | null };
-  const found = [name, cause?.name].find((candidate) => PARSER_ERRORS.includes(candidate));
-  if (found === undefined) return error;
-  // A wrapper's own words may be the only hint at the remedy. Its cause is left out, because loggers print that too.
-  if (found !== name && !String(message).includes(cause?.message ?? '')) return new Error(message);
-  return new Error(`A source of credentials or addresses has thrown a ${found}, whose text may contain a secret`);
+export function loggableError(error: unknown): Error {
+  if (isLockError(error)) return error;
+  const { name = '', code = '' } = (error ?? {}) as { readonly name?: string; readonly code?: string };
+  const labels = [name, code].filter((label) => LABEL.test(label)).join(' ');
+  const problem = `A source of credentials or addresses has thrown ${labels || 'a value'}`;
+  return new Error(`${problem}, whose text may contain a secret. To see it, log it in that source`);
 }

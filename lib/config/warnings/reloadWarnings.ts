@@ -22,7 +22,7 @@ export function warnIfReloadFails<T>(reload: () => Promise<T>, subject: string, 
       return reloaded;
     } catch (error) {
       if (!isFailing)
-        warn(`The ${subject} could not be reloaded, so the previous ones stay in use: ${reasonOf(error)}`);
+        warn(`The ${subject} could not be reloaded, so the previous ones stay in use: ${loggableError(error).message}`);
       isFailing = true;
       throw error;
     }
@@ -39,11 +39,4 @@ export function warnIfTlsReloadFails(tls: TlsSettings, warn: Warn): TlsSettings 
   };
   const reload = warnIfReloadFails(reloadLatest, 'TLS certificates', warn);
   return Object.freeze({ ...tls, reload });
-}
-
-/** The application's own function may have thrown anything. */
-function reasonOf(error: unknown): string {
-  if (typeof error === 'string') return error;
-  const { message } = (loggableError(error) ?? {}) as Partial<Error>;
-  return typeof message === 'string' ? message : 'their source has failed';
 }
