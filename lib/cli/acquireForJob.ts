@@ -83,7 +83,7 @@ async function waitForNextPeriod(
     const remainingMs = deadlineMs - performance.now();
     if (remainingMs <= 0) throw alreadyRunError(null, key);
     await sleep(Math.min(delayMs, remainingMs), null, { signal });
-    const { isHeld, holders, permits } = await lock.inspect(null, key + RUN_MARKER_SUFFIX);
+    const { isHeld, holders, permits } = await lock.inspect(key + RUN_MARKER_SUFFIX);
     // The markers of a semaphore with the same name do not concern a job that runs under a mutex.
     if (!isHeld || holders.length < (places ?? 1) || (places === null && permits !== undefined)) return;
     delayMs = Math.min(MARKER_POLL_MS, ...holders.map((holder) => holder.remainingMs ?? Infinity));
@@ -122,7 +122,7 @@ async function reportHolders(lock: RedisLock, request: RunRequest, waitEnded: Ab
   if (!isWatched(request)) return;
   await sleep(REPORT_WAIT_AFTER_MS, null, { signal: waitEnded }).catch(() => {});
   // An error is ignored here, because the waiting call reports it.
-  const info = waitEnded.aborted ? null : await lock.inspect(null, key).catch(() => null);
+  const info = waitEnded.aborted ? null : await lock.inspect(key).catch(() => null);
   const holders = info?.holders ?? [];
   const held = holders.length === 0 ? '' : `, held ${holders.map(heldBy).join(' and ')}`;
   if (!waitEnded.aborted) log(`waiting for the lock ${quoteKey(key)}${held}`);

@@ -31,16 +31,16 @@ export async function runOperatorCommand(lock: RedisLock, request: OperatorReque
   const status = lock.getStatus();
   switch (kind) {
     case 'list':
-      print(await lock.list(null, key), (locks) => formatLockTable(locks, status.quorum));
+      print(await lock.list({ pattern: key }), (locks) => formatLockTable(locks, status.quorum));
       return 0;
     case 'release': {
-      const holders = await lock.forceRelease(null, key);
+      const holders = await lock.forceRelease(key);
       print(holders, () => formatForcedRelease(key, holders));
       await warnIfRunMarker(lock, key);
       return 0;
     }
     case 'inspect': {
-      const info = await lock.inspect(null, key);
+      const info = await lock.inspect(key);
       print(info, formatLockInfo);
       if (!info.isHeld) warnIfPrefixIsRepeated(lock, key);
       // Without replies from a quorum, "nobody holds it" could be wrong, so a script must not rely on the result.
@@ -101,7 +101,7 @@ function warnIfPrefixIsRepeated(lock: RedisLock, key: string): void {
  */
 async function warnIfRunMarker(lock: RedisLock, key: string): Promise<void> {
   const marker = key + RUN_MARKER_SUFFIX;
-  const info = await lock.inspect(null, marker).catch(() => null);
+  const info = await lock.inspect(marker).catch(() => null);
   if (info?.isHeld !== true) return;
   log(
     'The job still counts as run in this period. ' +

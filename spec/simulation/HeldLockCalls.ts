@@ -28,7 +28,7 @@ export class HeldLockCalls {
     conditions.mayHaveTwoHolders = true;
     const targets = clients.flatMap(({ leases }) => leases).filter(({ requestedKeys }) => requestedKeys.includes(key));
     operator.call({ name: `force the release of ${key}`, maxMs: 6 * NODE_TIMEOUT_MS }, async () => {
-      await operator.lock.forceRelease(operator.name, key);
+      await operator.lock.forceRelease(key);
       for (const { client, lease, ttlMs } of targets) {
         environment.schedule(environment.nowMs + ttlMs, () => {
           if (!environment.readIn(client.process, () => lease.isValid())) return;

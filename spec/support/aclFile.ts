@@ -91,8 +91,8 @@ async function waitInspectAndForce(first: RedisLock, second: RedisLock, server: 
   await until(async () => String(await asAdmin(server, 'PUBSUB', 'CHANNELS')) !== '', 'the waiter has subscribed');
   await held.release();
   await awaited;
-  assert.notEqual(await first.inspect(null, 'awaited'), null);
-  await first.forceRelease(null, 'awaited');
+  assert.notEqual(await first.inspect('awaited'), null);
+  await first.forceRelease('awaited');
   await (await first.mutex('awaited').acquire()).release();
 }
 

@@ -35,7 +35,7 @@ async function reserveForWaiter(server: Server, key: string): Promise<() => Prom
 async function holdEverywhere(lock: RedisLock, key: string, masterCount: number): Promise<Lease> {
   const lease = await lock.mutex(key).acquire();
   await until(
-    async () => (await lock.inspect(null, key)).holders[0]?.masters.length === masterCount,
+    async () => (await lock.inspect(key)).holders[0]?.masters.length === masterCount,
     `every master has ${key}`,
   );
   return lease;

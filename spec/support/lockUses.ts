@@ -71,7 +71,7 @@ export const LOCK_USES = {
 
   async list(first) {
     const leases = await Promise.all(['a', 'b', 'c', 'd'].map((name) => first.mutex(`listed/${name}`).acquire()));
-    assert.equal((await first.list(null, 'listed/*')).length, 4);
+    assert.equal((await first.list({ pattern: 'listed/*' })).length, 4);
     await releaseAll(leases);
   },
 } satisfies Readonly<Record<string, LockUse>>;

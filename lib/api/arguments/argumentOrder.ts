@@ -4,9 +4,10 @@
  */
 import { BadRequestException, ConfigException } from 'pip-services4-commons-node';
 import { toDisplayText } from '../../contract/argumentChecks';
-import { type ContextLike, plainObjectKeys, traceIdOf } from '../../contract/Context';
+import { type ContextLike, traceIdOf } from '../../contract/Context';
 import { ErrorCode } from '../../contract/ErrorCode';
-import { printable, quoteKey } from '../../contract/printable';
+import { isPlainObject } from '../../contract/isPlainObject';
+import { printable } from '../../contract/printable';
 import type { LeaseHandover } from '../../lease/leaseData';
 import type { AdoptOptions } from '../options';
 import { checkKeys } from './checkKeys';
@@ -48,35 +49,28 @@ function badCall(context: ContextLike, message: string): BadRequestException {
 }
 
 /**
- * The arguments of `inspect` and `forceRelease`. Their number decides, so that a key which is undefined by mistake does
- * not make `forceRelease` take the trace id for the key.
+ * The argument of `inspect` and `forceRelease`. A second one is refused, or a trace id would be taken for the key.
  *
  * @throws BAD_KEY
  */
-export function parseKeyArguments(args: readonly unknown[]): { readonly context: ContextLike; readonly key: string } {
-  const [context, key] = (args.length === 1 ? [null, args[0]] : args) as [ContextLike, string];
-  checkKeys(context, [key]);
-  return { context, key };
+export function parseKeyArgument(args: readonly unknown[], call: 'inspect' | 'forceRelease'): string {
+  if (args.length > 1) throw badCall(null, `${call}() takes only the key, and no context: write ${call}(key)`);
+  const key = args[0] as string;
+  checkKeys(null, [key]);
+  return key;
 }
 
 /**
- * @throws BAD_KEY, also for a pattern in place of the context, where it would be ignored and every lock would be listed
+ * @returns the pattern
+ * @throws BAD_KEY, also for any other argument, because every lock would be listed
  */
-export function parseListArguments(args: readonly unknown[]): {
-  readonly context: ContextLike;
-  readonly pattern: string;
-} {
-  const [first, second] = args;
-  const hasOptions = second === undefined && plainObjectKeys(first).includes('pattern');
-  const [context, pattern = '*'] = (hasOptions ? [null, (first as { pattern: unknown }).pattern ?? '*'] : args) as [
-    ContextLike,
-    string?,
-  ];
-  checkKeys(context, [pattern]);
-  // `list('*')` is accepted, because it returns what its caller expects.
-  if (typeof context !== 'string' || context === '*' || !/[*?[]/.test(context)) return { context, pattern };
-  const message = `list() takes a string as a trace id: write list({ pattern: ${quoteKey(context)} })`;
-  throw new BadRequestException(undefined, ErrorCode.BAD_KEY, message);
+export function parseListOptions(args: readonly unknown[]): string {
+  const options = (args[0] ?? {}) as { readonly pattern?: string | null };
+  if (args.length > 1 || !isPlainObject(options) || Object.keys(options).some((name) => name !== 'pattern'))
+    throw badCall(null, 'list() takes no context, and pattern is its only option: write list({ pattern })');
+  const pattern = (options.pattern ?? '*') as string;
+  checkKeys(null, [pattern]);
+  return pattern;
 }
 
 /** The arguments of `adoptLease`, which the caller still has to check. */
