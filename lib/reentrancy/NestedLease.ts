@@ -101,7 +101,8 @@ export class NestedLease implements Lease {
     return () => removers.forEach((remove) => remove());
   }
 
-  async release(options?: ReleaseOptions | null): Promise<ReleaseOutcome> {
+  release(options?: ReleaseOptions | null): Promise<ReleaseOutcome>;
+  async release(options?: ReleaseOptions | null, ...extraArguments: readonly unknown[]): Promise<ReleaseOutcome> {
     const isValid = this.error === null && this.#outcome === null;
     if (this.#outcome === null) {
       // The lock stays with the enclosing holder, which is what `handed-over` means here.
@@ -109,7 +110,7 @@ export class NestedLease implements Lease {
       this.#unsubscribe();
       notifyLeaseEnd(this);
     }
-    if (parseKeepFor(this.#context, options, []) !== null && isValid)
+    if (parseKeepFor(this.#context, options, extraArguments) !== null && isValid)
       throw nestedLeaseError(this.#context, this.keys, 'release({ keepFor })');
     return this.#outcome;
   }
