@@ -10,6 +10,7 @@ import type { IReferences } from '../contract/References';
 import type { Operation } from '../observe/LockEvent';
 import { startCounters } from '../observe/metrics';
 import { Observer } from '../observe/Observer';
+import { checkOpenContext } from './arguments/openAndClose';
 import { reportingFailure, type ObservedLock } from './failures';
 import { afterRecovery } from './session/afterRecovery';
 import { Lifecycle, type LifecycleOwner } from './session/Lifecycle';
@@ -26,8 +27,6 @@ export class LockState {
   #config: LockConfig = parseConfig({});
   readonly #earlierOptions = new EarlierOptions();
   #references: IReferences | null = null;
-  /** The warnings about misused calls that were logged. A call in a loop would otherwise flood the log. */
-  readonly #warnings = new Set<string>();
   /** Whether the next `open` is the library's own. It is not a public call, so its failure does not count. */
   #isOpeningOnDemand = false;
   readonly #lock: ObservedLock & Pick<LifecycleOwner, 'open'>;
@@ -66,14 +65,16 @@ export class LockState {
     return this.lifecycle.session ?? this.lifecycle.openForCall(context, signal, timeoutMs);
   }
 
-  withQuorum<T>(operation: Operation, context: ContextLike, work: (session: Session) => Promise<T>): Promise<T> {
-    const call = async (): Promise<T> => afterRecovery(await this.session(context, null), this.lifecycle, work);
-    return reportingFailure(this.#lock, operation, context, call);
+  withQuorum<T>(operation: Operation, work: (session: Session) => Promise<T>): Promise<T> {
+    const call = async (): Promise<T> => afterRecovery(await this.session(null, null), this.lifecycle, work);
+    return reportingFailure(this.#lock, operation, null, call);
   }
 
   open(context: ContextLike): Promise<void> {
     const isOnDemand = this.#isOpeningOnDemand;
     this.#isOpeningOnDemand = false;
+    // The library's own `open` gets the context of a call, which the application cannot have meant as a setting.
+    if (!isOnDemand) checkOpenContext(context);
     const open = (): Promise<void> => this.lifecycle.open(context);
     return isOnDemand ? open() : reportingFailure(this.#lock, 'open', context, open);
   }
@@ -85,11 +86,5 @@ export class LockState {
     } finally {
       this.#isOpeningOnDemand = false;
     }
-  }
-
-  warnOnce(message: string): void {
-    if (this.#warnings.has(message)) return;
-    this.#warnings.add(message);
-    this.observer.emit({ kind: 'warning', context: null, message });
   }
 }

@@ -7,10 +7,12 @@ import { type ContextLike, traceIdOf } from '../contract/Context';
 /** Any other context without a trace id may have been made for the release alone, and so names nobody. */
 const acquiringContexts = new WeakSet<object>();
 
-/** Call this before the attempt, because a caller whose acquire fails may release too. */
+/** Like {@link callerOf}, for an acquire. Call it before the attempt, because a caller who fails may release too. */
 export function registerCaller(context: ContextLike): unknown {
-  if (typeof context === 'object' && context !== null) acquiringContexts.add(context);
-  return callerOf(context);
+  const caller = callerOf(context);
+  if (caller !== undefined || typeof context !== 'object' || context === null) return caller;
+  acquiringContexts.add(context);
+  return context;
 }
 
 /** The trace id, or else a context that has been used to acquire a lock. Undefined if the caller could be anybody. */

@@ -10,5 +10,3 @@ import { sharedSymbol } from '../contract/copies';
 
 export const STATE: unique symbol = sharedSymbol('state') as never;
 export const LIFECYCLE: unique symbol = sharedSymbol('lifecycle') as never;
-/** The method that warns of a misused call. */
-export const WARN: unique symbol = sharedSymbol('warn') as never;

@@ -42,11 +42,14 @@ export function formatStatus({ masters, quorum, canLock }: LockStatus): string {
 }
 
 /** The output of `inspect`: who holds a key, and who is waiting for it. */
-export function formatLockInfo(info: LockInfo): string {
+export function formatLockInfo(info: LockInfo, quorum: number): string {
   const { key, isHeld, holders, permits, waiters, mayHaveMoreWaiters, unanswered } = info;
   const name = quoteKey(key);
-  const heading = isHeld ? `The lock ${name} is held:` : `The lock ${name} exists on too few masters to count as held:`;
-  const nobody = unanswered.length > 0 ? 'No master that responded has' : 'Nobody holds';
+  const doubt = isHeld
+    ? 'may be held, but too few masters can confirm it'
+    : 'exists on too few masters to count as held';
+  const heading = `The lock ${name} ${holdersWithQuorum(holders, quorum).length > 0 ? 'is held' : doubt}:`;
+  const nobody = isHeld || unanswered.length > 0 ? 'No master that responded has' : 'Nobody holds';
   return [
     // A lock that seems to be free is often held under the application's key prefix, which `list` would reveal.
     holders.length > 0 ? heading : `${nobody} the lock ${name}. To see all locks: redlock list "*"`,
@@ -59,6 +62,9 @@ export function formatLockInfo(info: LockInfo): string {
     '',
   ].join('\n');
 }
+
+const holdersWithQuorum = (holders: readonly LockHolder[], quorum: number): readonly LockHolder[] =>
+  holders.filter(({ masters }) => masters.length >= quorum);
 
 /** Completes the phrase "the lock is held". */
 export function heldBy(holder: LockHolder): string {
@@ -93,13 +99,15 @@ export function formatForcedRelease(key: string, holders: readonly LockHolder[])
 /** The output of `list`: one row per holder with a quorum, or one for the leading holder of a key that has none. */
 export function formatLockTable(locks: readonly LockInfo[], quorum: number): string {
   const rows = locks.flatMap(({ key, isHeld, holders, waiters }) => {
-    const held = isHeld ? holders.filter(({ masters }) => masters.length >= quorum) : holders.slice(0, 1);
+    const confirmed = holdersWithQuorum(holders, quorum);
+    const held = confirmed.length > 0 ? confirmed : holders.slice(0, 1);
+    const doubt = isHeld ? ' (may be held)' : ' (no quorum)';
     return held.map(({ owner, since, remainingMs, masters }) => [
       printable(key),
       printable(owner ?? ''),
       printable(since ?? ''),
       remainingMs === null ? '' : seconds(remainingMs),
-      `${masters.length}${isHeld ? '' : ' (no quorum)'}`,
+      `${masters.length}${confirmed.length > 0 ? '' : doubt}`,
       String(waiters.length),
     ]);
   });

@@ -41,7 +41,7 @@ export async function runOperatorCommand(lock: RedisLock, request: OperatorReque
     }
     case 'inspect': {
       const info = await lock.inspect(key);
-      print(info, formatLockInfo);
+      print(info, () => formatLockInfo(info, status.quorum));
       if (!info.isHeld) warnIfPrefixIsRepeated(lock, key);
       // Without replies from a quorum, "nobody holds it" could be wrong, so a script must not rely on the result.
       return status.masters.length - info.unanswered.length < status.quorum ? ExitCode.noQuorum : 0;
@@ -102,7 +102,7 @@ function warnIfPrefixIsRepeated(lock: RedisLock, key: string): void {
 async function warnIfRunMarker(lock: RedisLock, key: string): Promise<void> {
   const marker = key + RUN_MARKER_SUFFIX;
   const info = await lock.inspect(marker).catch(() => null);
-  if (info?.isHeld !== true) return;
+  if (info?.isHeld !== true || info.holders.length === 0) return;
   log(
     'The job still counts as run in this period. ' +
       `To let it run again, release ${quoteKey(marker)} as well, once the last run has stopped`,

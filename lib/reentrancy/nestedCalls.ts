@@ -17,11 +17,8 @@ import { holdsLeaseOf, reenter, sharesLockNamespace } from './holderChain';
  * What a call does if its own caller holds the lock, and has not passed its lease as `within`.
  *
  * - `reenter`: a mutex or read-write lock with `reentrant: true` re-enters the lock, or throws DEADLOCK if it cannot.
- * - `throw`: any other mutex or read-write lock throws DEADLOCK.
- * - `wait`: the Pip.Services methods wait until their timeout, as the `ILock` contract requires. So does a semaphore.
- *
- * Every call waits if the enclosing callback was started by `RedisLock.withLock`. That is one of the Pip.Services
- * methods, under which a held key makes every other call wait, and existing programs rely on that.
+ * - `throw`: any other mutex or read-write lock throws DEADLOCK, as do `RedisLock.withLock` and `acquireLease`.
+ * - `wait`: `acquireLock` waits until its timeout, as the `ILock` contract requires. So does a semaphore.
  */
 export type ReentryPolicy = 'reenter' | 'throw' | 'wait';
 
@@ -76,7 +73,7 @@ export function checkSelfWait(
     const caller = suspects === undefined ? callers.find(({ candidate }) => isBlocker(candidate)) : callers[0];
     if (caller === undefined) return wait();
     const { candidate: section, awaitedAt } = caller;
-    if (policy === 'wait' || !section.isFromLocker) {
+    if (policy === 'wait') {
       warnOfEndlessWait(session, request, describeCall(section, awaitedAt));
       return wait();
     }
@@ -96,14 +93,13 @@ export function checkSelfWait(
  * it.
  */
 function isSuspect(
-  { lease, holder, isFromLocker }: CriticalSection,
+  { lease, holder }: CriticalSection,
   session: AcquireSession,
   request: AcquireRequest,
   policy: ReentryPolicy,
 ): boolean {
-  if (!isFromLocker && !waitsForever(session, request)) return false;
   // A reentrant call must also find a caller that has lost the lock, so that it does not acquire the lock again.
-  const isHolder = lease.isValid() || (policy === 'reenter' && isFromLocker && lease.wasLost);
+  const isHolder = lease.isValid() || (policy === 'reenter' && lease.wasLost);
   return isHolder && blocks(holder.kind, request.kind) && sharesLockNamespace(session, holder.session);
 }
 

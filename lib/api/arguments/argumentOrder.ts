@@ -1,6 +1,7 @@
 /**
  * Handles the context that the Pip.Services methods take first, and that users of other lock libraries do not expect.
- * The methods that acquire a lock reject a call without one, and the others accept it.
+ * The methods that take one reject a call without it, and those for operators reject a call with one. Only `adoptLease`
+ * accepts both.
  */
 import { BadRequestException, ConfigException } from 'pip-services4-commons-node';
 import { toDisplayText } from '../../contract/argumentChecks';
