@@ -1,7 +1,8 @@
-/** Deliberate faults in how a held lock stands up to waiters, to a forced release, and to a process that shares it. */
+/** Deliberate faults in how a held lock stands up to waiters, a forced release, `close`, and a process that shares it. */
+import { QuorumLease } from '../../lib/lease/QuorumLease';
 import { leasesWithSharedToken } from '../../lib/lease/sharedTokens';
 import type { DeliberateFault } from './deliberateFaults';
-import { acquire, replace } from './faultTools';
+import { acquire, later, replace } from './faultTools';
 import { patchLua } from './patchLua';
 import { BUSY_KEY_CLIENTS, busyKeySteps, CROSSED_CUTS } from './schedule/heldLocks';
 
@@ -39,5 +40,14 @@ export const HELD_LOCK_FAULTS: readonly DeliberateFault[] = [
       { afterMs: 0, kind: 'hang', master: 2, ms: 1500 },
     ],
     inject: () => replace(leasesWithSharedToken, 'has', () => false),
+  },
+  {
+    name: 'close releases the lock of a working holder',
+    leadsTo: ['retained key'],
+    steps: [acquire(0), { afterMs: 100, kind: 'close', client: 0, ms: 5000 }, later(1000, acquire(1))],
+    inject: () =>
+      replace(QuorumLease.prototype, 'tellToStop', function (this: QuorumLease) {
+        void this.release();
+      }),
   },
 ];

@@ -112,6 +112,10 @@ export class Checker implements ClientObserver {
     this.#leases.onRetained(held, calledMs, keepMs);
   }
 
+  onLeftToExpire(held: HeldLease): void {
+    this.#leases.onLeftToExpire(held);
+  }
+
   onExtending(held: HeldLease): ExtensionObserver {
     return this.#leases.onExtending(held);
   }

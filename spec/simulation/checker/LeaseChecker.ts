@@ -18,6 +18,7 @@ import type { Violations } from './Violations';
  * - A quorum holds the lock of every valid lease, and a lease that has ended never becomes valid again.
  * - A grant becomes at most one lease, and none after its release has been sent.
  * - A holder is told promptly when its lease ends, and is not told so while a quorum still holds the lock.
+ * - Nobody gets the key of a lease that `close` has left, until that lease would have expired.
  * - The result of a release matches what happened on the masters.
  * - The fencing tokens of a key increase.
  */
@@ -101,6 +102,12 @@ export class LeaseChecker {
 
   onRetained(held: HeldLease, calledMs: number, keepMs: number): void {
     this.#retainedKeys.add(held, calledMs, keepMs);
+  }
+
+  onLeftToExpire(held: HeldLease): void {
+    const { nowMs } = this.environment;
+    // A single master that has lost its data has lost this lock too, and the closed holder will not notice.
+    if (held.client.masters.voters.length > 1) this.#retainedKeys.add(held, nowMs, held.lease.remaining());
   }
 
   onExtending(held: HeldLease): ExtensionObserver {

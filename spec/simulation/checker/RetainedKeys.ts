@@ -2,13 +2,16 @@ import type { HeldLease } from '../Client';
 import type { Environment } from '../environment/Environment';
 import type { LockKind } from '../schedule/Schedule';
 
-/** Tracks the keys that a release with `keepFor` has retained. Nobody may acquire them until that time is up. */
+/**
+ * Tracks the keys that a release with `keepFor` has retained, or that `close` has left to a working holder. Nobody may
+ * acquire them until that time is up.
+ */
 export class RetainedKeys {
   readonly #retained = new Map<string, { readonly untilMs: number; readonly isShared: boolean }>();
 
   constructor(private readonly environment: Environment) {}
 
-  /** @param keepMs the requested `keepFor`, which counts from the call */
+  /** @param keepMs the requested `keepFor` or the remaining validity, which counts from the call */
   add({ keys, lockKind }: HeldLease, calledMs: number, keepMs: number): void {
     const untilMs = calledMs + keepMs * SLOWEST_RATE;
     const isShared = lockKind === 'reader';

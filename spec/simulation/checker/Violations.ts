@@ -22,7 +22,7 @@ export type ViolationKind =
   | 'two holders'
   /** A lease was created from a grant that already had one, or whose release had been sent. */
   | 'misused grant'
-  /** A lease is valid for a key that a release with `keepFor` has retained. */
+  /** A lease is valid for a key that a release with `keepFor` has retained, or that `close` has left to expire. */
   | 'retained key'
   /** A lease is valid, but too few masters hold its lock. */
   | 'no quorum'

@@ -19,15 +19,19 @@ export interface Call {
   endedMs: number;
   /** Whether the lock was closed when the call began, or has been since. */
   hasMetClose: boolean;
+  /** When a `close` stops waiting for this call's release. */
+  releaseByMs: number;
   /** Set when the call's body starts. */
   holder?: Holder;
 }
 
 export class Calls {
-  /** The keys that `keepFor` or a hand-over may leave on the masters. */
+  /** The keys that `keepFor`, a hand-over or a holder who outlasts `close` may leave on the masters. */
   readonly leftKeys = new Set<string>();
   readonly #calls: Call[] = [];
   #blockedUntilMs = -Infinity;
+  /** When the latest `close` stops waiting for releases. */
+  #releaseByMs = Infinity;
 
   constructor(
     private readonly world: World,
@@ -35,13 +39,31 @@ export class Calls {
   ) {}
 
   begin(hold: Hold, enclosing: Holder | undefined, isClosed: boolean): Call {
-    const call = { hold, enclosing, startedMs: this.world.nowMs, endedMs: Infinity, hasMetClose: isClosed };
+    const times = {
+      startedMs: this.world.nowMs,
+      endedMs: Infinity,
+      releaseByMs: isClosed ? this.#releaseByMs : Infinity,
+    };
+    const call = { hold, enclosing, ...times, hasMetClose: isClosed };
     this.#calls.push(call);
     return call;
   }
 
   recordClose(): void {
     for (const call of this.#calls) call.hasMetClose = true;
+  }
+
+  /** A `close` has begun that waits this long for the holders. */
+  recordTimeToRelease(ms: number): void {
+    // The process's clock may run slightly faster than the true time.
+    this.#releaseByMs = this.world.nowMs + 0.99 * ms - 1;
+    for (const call of this.#calls) call.releaseByMs = Math.min(call.releaseByMs, this.#releaseByMs);
+  }
+
+  recordEndOfWork({ hold, releaseByMs }: Call): void {
+    // A block that begins now can still delay the release.
+    if (Math.max(this.world.nowMs, this.#blockedUntilMs) < releaseByMs) return;
+    for (const key of keysOf(hold)) this.leftKeys.add(key);
   }
 
   recordBlock(ms: number): void {

@@ -21,6 +21,8 @@ interface Tenure {
   readonly rivalGrants: number;
   readonly stalledMs: number;
   drainEndMs: number;
+  /** Until then, the lock stays on the masters for as long as the holder works, even if it has been told to stop. */
+  exclusiveUntilMs: number;
 }
 
 export class Holders {
@@ -39,17 +41,29 @@ export class Holders {
   async asRival(work: () => Promise<void>): Promise<void> {
     this.#rivalGrants += 1;
     this.#isRivalHolding = true;
+    for (const [{ keys }, { exclusiveUntilMs }] of this.#active) {
+      const isExclusive = keys.includes(CONTENDED_KEY) && this.world.nowMs < exclusiveUntilMs;
+      this.check(!isExclusive, 'nobody frees the lock of a working holder');
+    }
     await work();
     this.#isRivalHolding = false;
   }
 
-  begin(holder: Holder): void {
+  /** @param exclusiveUntilMs when the holder's lock expires at the earliest */
+  begin(holder: Holder, exclusiveUntilMs: number): void {
     this.#active.set(holder, {
       rivalGrants: this.#rivalGrants,
       stalledMs: this.world.application.stalledMs,
       drainEndMs: 0,
+      exclusiveUntilMs,
     });
     this.checkExclusion();
+  }
+
+  /** An extension may also shorten the lock. */
+  recordExtension(holder: Holder): void {
+    const tenure = this.#active.get(holder);
+    if (tenure !== undefined) tenure.exclusiveUntilMs = 0;
   }
 
   /** The holder gives up its lock, or its callback returns. Only the first of these counts. */

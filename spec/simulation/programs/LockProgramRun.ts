@@ -2,6 +2,7 @@
 import { campaign, isLockError, type Lease, type Locker, oncePer, RedisLock, singleFlight } from '../../../lib';
 import { NestedLease } from '../../../lib/reentrancy/NestedLease';
 import { sleep } from '../../../lib/runtime/sleep';
+import { STOP_WAIT_MS } from '../Client';
 import { type Call, Calls } from './Calls';
 import { type Holder, Holders } from './Holders';
 import { CONTENDED_KEY, type Hold, KEYS, keysOf, type LockProgram, type Step, TTL_MS } from './lockPrograms';
@@ -28,6 +29,7 @@ export class LockProgramRun {
   readonly #lock = new RedisLock();
   readonly #flight = singleFlight(this.#lock, { ttl: TTL_MS, timeout: TIMEOUT_MS });
   #pendingCount = 0;
+  #requestCount = 0;
   #loggedLines = 0;
   readonly #lifecycleCalls: ('open' | 'close')[] = [];
   /** Set while the call of `close` that has found the lock open is on the stack. */
@@ -54,13 +56,12 @@ export class LockProgramRun {
     this.#loggedLines = Infinity;
     world.run(world.rival, stopRival);
     if (this.#lifecycleCalls.at(-1) !== 'close') {
-      // `close` releases every lock, so afterwards it would hide a release that has done nothing.
       this.#checkThatKeysAreFree('a call that has ended leaves no lock');
       const works = world.run(world.application, () =>
         this.#lock
           .mutex('free')
-          .acquire()
-          .then(Boolean, () => false),
+          .withLock(() => true)
+          .catch(() => false),
       );
       this.#check(works, 'open leaves a lock that works');
       world.run(world.application, () => this.#lock.close());
@@ -107,7 +108,7 @@ export class LockProgramRun {
   #checkThatNothingIsLeft(): void {
     const { environment, network, application, servers } = this.#world;
     // This also lets time pass, which the sockets need, because they close one round trip after `close`.
-    this.#checkThatKeysAreFree('close leaves no lock');
+    this.#checkThatKeysAreFree('close leaves only the locks of holders who outlast it');
     this.#check(!servers.some((server) => network.isConnected(application, server)), 'close leaves no socket');
     environment.runUntil(environment.nowMs + 60_000, (isInProcess) =>
       this.#check(!isInProcess, 'close leaves no timer'),
@@ -155,6 +156,7 @@ export class LockProgramRun {
         this.#calls.recordBlock(step.ms);
         return this.#world.block(step.ms);
       case 'extend':
+        if (scope.holder !== undefined) this.#holders.recordExtension(scope.holder);
         return scope.lease?.extend(step.ms);
       case 'release':
         return this.#giveUp(scope, step.ms > 0)?.release({ keepFor: step.ms });
@@ -186,8 +188,11 @@ export class LockProgramRun {
     this.#calls.recordClose();
     const outer = this.#promiseDrain;
     const isFirst = outer === null && this.#lock.isOpen();
-    if (isFirst) this.#promiseDrain = promiseDrain;
-    // A leader hears of `close` before any lock is released, so its listener can still ask for a drain.
+    if (isFirst) {
+      this.#promiseDrain = promiseDrain;
+      this.#calls.recordTimeToRelease(drain + STOP_WAIT_MS);
+    }
+    // A leader hears of `close` before the other holders do, so its listener can still ask for a drain.
     if (isFirst || holder?.isLeader === true) this.#promiseDrain?.(drain);
     const closed = this.#expectState('close', () => this.#lock.close({ drain }));
     this.#promiseDrain = outer;
@@ -246,10 +251,7 @@ export class LockProgramRun {
         return lease && (await underLease(lease).finally(() => lease.release()));
       }
       case 'acquireLock':
-        // Nothing tells this caller whether it still has its lock, so it is not judged.
-        await this.#lock.acquireLock(null, CONTENDED_KEY, TTL_MS, TIMEOUT_MS);
-        await this.#runSteps(hold.body, {});
-        return await this.#lock.releaseLock(null, CONTENDED_KEY);
+        return await this.#serveRequest(call);
       case 'campaign': {
         const stop = new AbortController();
         const timer = setTimeout(() => stop.abort(), TTL_MS);
@@ -261,6 +263,27 @@ export class LockProgramRun {
       case 'singleFlight':
         return await this.#flight('value', { get: () => null, compute: (signal) => this.#runBody(call, { signal }) });
     }
+  }
+
+  /** Each request has a trace ID of its own, and calls `releaseLock` even if it is late or was refused. */
+  async #serveRequest(call: Call): Promise<void> {
+    const traceId = `request ${(this.#requestCount += 1)}`;
+    await this.#lock.acquireLock(traceId, CONTENDED_KEY, TTL_MS, TIMEOUT_MS).catch(async (error: unknown) => {
+      await this.#lock.releaseLock(traceId, CONTENDED_KEY);
+      throw error;
+    });
+    // Nothing tells this caller when its lock ends, but that cannot be earlier than one TTL after the call.
+    const untilMs = call.startedMs + 0.98 * TTL_MS;
+    const isHeld = (): boolean => this.#world.nowMs < untilMs;
+    const traits = { isReader: false, maxHolders: 1, isNested: false, isRenewed: false, isLeader: false };
+    const holder: Holder = { keys: [CONTENDED_KEY], ...traits, isHeld };
+    this.#holders.begin(holder, untilMs);
+    await this.#runSteps(call.hold.body, {});
+    this.#holders.end(holder);
+    this.#calls.recordEndOfWork(call);
+    await this.#lock
+      .releaseLock(traceId, CONTENDED_KEY)
+      .catch((error: unknown) => this.#check(false, `releaseLock does not throw ${String(error)}`));
   }
 
   async #runBody(call: Call, source: Pick<Lease, 'signal'>, granted?: Lease): Promise<Holder> {
@@ -280,10 +303,11 @@ export class LockProgramRun {
     };
     const scope = { call, holder, ...(lease && { lease }) };
     call.holder = holder;
-    this.#holders.begin(holder);
+    this.#holders.begin(holder, this.#world.nowMs + (holder.isNested ? 0 : (granted?.remaining() ?? 0)));
     if (onAbort.length > 0) source.signal.addEventListener('abort', () => void this.#runSteps(onAbort, scope));
     const ending = await this.#runSteps(body, scope);
     this.#holders.end(holder);
+    this.#calls.recordEndOfWork(call);
     const isKeptOrExcused = this.#holders.hasKeptItsLock(holder) || this.#calls.mayLoseLock(call, holder);
     this.#check(isKeptOrExcused, 'a renewed lock is not lost without a cause');
     if (ending === 'threw') throw OWN_ERROR;
