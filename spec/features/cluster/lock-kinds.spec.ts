@@ -91,21 +91,21 @@ describe('Two instances that are configured with different nodes of one cluster'
   it('extend a lease', async () => {
     const lease = await firstLock.mutex('e', { ttl: TTL_MS }).acquire();
     await lease.extend(10 * TTL_MS);
-    const [holder] = (await secondLock.inspect(null, 'e')).holders;
+    const [holder] = (await secondLock.inspect('e')).holders;
     expect(holder?.remainingMs).to.be.above(TTL_MS);
   });
 
   it('list, inspect and force-release a lock by its key without the hash tag', async () => {
     await firstLock.acquireLock(null, 'l/1', TTL_MS);
     await firstLock.acquireLock(null, '{l}/2', TTL_MS);
-    const keys = (await secondLock.list(null, '*l*/*')).map(({ key }) => key);
+    const keys = (await secondLock.list({ pattern: '*l*/*' })).map(({ key }) => key);
     expect(keys).to.have.members(['l/1', '{l}/2']);
 
-    const info = await secondLock.inspect(null, '{l}/2');
+    const info = await secondLock.inspect('{l}/2');
     expect(info).to.include({ key: '{l}/2', isHeld: true });
     expect(info.holders.map(({ masters }) => masters)).to.deep.equal([['slot 5399', 'slot 10845', 'slot 16305']]);
     expect(JSON.stringify(info)).not.to.include('redlock:');
-    expect(await secondLock.forceRelease(null, '{l}/2')).to.have.length(1);
+    expect(await secondLock.forceRelease('{l}/2')).to.have.length(1);
     expect(await secondLock.tryAcquireLock(null, '{l}/2', TTL_MS)).to.equal(true);
   });
 

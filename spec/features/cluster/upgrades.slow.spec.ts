@@ -52,10 +52,7 @@ describe('An upgrade of a cluster', () => {
       // The holder is idle between renewals, and reports a demoted primary as ready until its next poll. Without a call
       // of its own, it could miss two failovers, and would then send its release to two replicas.
       for (const lock of [other, holder]) {
-        await until(
-          async () => (await lock.inspect(null, 'leader')).unanswered.length === 0,
-          'all voting slots respond',
-        );
+        await until(async () => (await lock.inspect('leader')).unanswered.length === 0, 'all voting slots respond');
       }
       await waitUntilReady(holder, other);
     }

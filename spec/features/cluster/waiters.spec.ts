@@ -29,7 +29,7 @@ describe('A waiter on a cluster', () => {
     return lock;
   };
   const isQueued = (lock: RedisLock, key: string): Promise<void> =>
-    until(async () => (await lock.inspect(null, key)).waiters.length === 1, 'the waiter is queued');
+    until(async () => (await lock.inspect(key)).waiters.length === 1, 'the waiter is queued');
 
   it('is notified of a release by another instance, in both directions', async () => {
     const [firstLock, secondLock] = [await open(0), await open(1)];
@@ -53,10 +53,7 @@ describe('A waiter on a cluster', () => {
   it('has the same score in every voting slot', async () => {
     const [holder, waiter] = [await open(0), await open(1)];
     await holder.acquireLock(null, 'scored', TTL_MS);
-    await until(
-      async () => (await holder.inspect(null, 'scored')).holders[0]?.masters.length === 3,
-      'all have the lock',
-    );
+    await until(async () => (await holder.inspect('scored')).holders[0]?.masters.length === 3, 'all have the lock');
     const waiting = waiter.acquireLock(null, 'scored', TTL_MS, NEVER_MS);
     const owners = await ownersOf(cluster);
     await untilSameScore(() =>

@@ -57,7 +57,7 @@ describe('The redlock command holds the lock for as long as flock does', functio
       // `su` switches to a user who could not otherwise write to the folder.
       if (program === 'su') for (const name of ['.', 'log', 'pids']) chmodSync(join(work.path, name), 0o777);
       const lock = await locks.open({ connections: addressesOf(masters) });
-      const isHeld = async (): Promise<boolean> => (await lock.inspect(null, 'job')).isHeld;
+      const isHeld = async (): Promise<boolean> => (await lock.inspect('job')).isHeld;
       const programs = isInstalled('flock')
         ? [
             ['flock', 'file.lock'],
@@ -89,10 +89,10 @@ describe('The redlock command holds the lock for as long as flock does', functio
       const { ended } = start(command, undefined, ['sh', '-c', 'cd "$0" && exec "$@"']);
       await work.begun();
       const lock = await locks.open({ connections: addressesOf(masters) });
-      expect((await lock.inspect(null, 'job')).isHeld, program).to.equal(true);
+      expect((await lock.inspect('job')).isHeld, program).to.equal(true);
       work.finish();
       expect((await ended).code).to.equal(0);
-      expect((await lock.inspect(null, 'job')).isHeld).to.equal(false);
+      expect((await lock.inspect('job')).isHeld).to.equal(false);
     });
   }
 
@@ -102,7 +102,7 @@ describe('The redlock command holds the lock for as long as flock does', functio
     expect((await ended).code).to.equal(0);
     await work.begun();
     const lock = await locks.open({ connections: addressesOf(masters) });
-    expect([(await lock.inspect(null, 'job')).isHeld, work.isWorking()]).to.eql([false, true]);
+    expect([(await lock.inspect('job')).isHeld, work.isWorking()]).to.eql([false, true]);
     writeFileSync(join(work.path, 'go'), '');
   });
 });

@@ -25,7 +25,7 @@ describe('A job that several hosts start with redlock run', function () {
   const waiting = async (count: number): Promise<void> => {
     const lock = await locks.open({ connections: addressesOf(masters) });
     await until(
-      async () => (await lock.inspect(null, 'job')).waiters.length === count,
+      async () => (await lock.inspect('job')).waiters.length === count,
       'the other hosts are waiting',
       PATIENT_MS,
     );
@@ -84,7 +84,7 @@ describe('A job that several hosts start with redlock run', function () {
     const held = await lock.mutex('job').acquire({ autoRenew: true });
     const { ended } = host('--once-per 10m', './work');
     await until(
-      async () => ((await lock.inspect(null, 'job')).waiters[0]?.waitedMs ?? 0) > 3000,
+      async () => ((await lock.inspect('job')).waiters[0]?.waitedMs ?? 0) > 3000,
       'the command has waited for 3 s',
       PATIENT_MS,
     );
@@ -106,7 +106,7 @@ describe('A job that several hosts start with redlock run', function () {
       await until(() => stderr.includes('period'), 'the command waits for the next period', PATIENT_MS);
       await lock.mutex('job', { timeout: 30_000 }).withLock(() => sleep(2_000));
       const sinceMs = performance.now();
-      await lock.forceRelease(null, RUN_MARKER);
+      await lock.forceRelease(RUN_MARKER);
       expect(await ended).to.include({ code: 0, output: 'done\n' });
       expect((await markerTtlMs()) + performance.now() - sinceMs).to.be.above(589_000);
     });
@@ -145,12 +145,12 @@ describe('A job that several hosts start with redlock run', function () {
       expect(await ended).to.include({ code: 0, output: 'done\n' });
     });
 
-    it('frees the lock when it is skipped, whatever options.release_on_close says', async () => {
-      configure({ release_on_close: false });
+    it('frees the lock when it is skipped', async () => {
+      configure({});
       const lock = await locks.open({ connections: addressesOf(masters) });
       await oncePer(lock.mutex('job'), 600_000, async () => {}, { retry: true });
       expect((await host('--config lock.json --skip --once-per 10m', 'false').ended).code).to.equal(0);
-      expect((await lock.inspect(null, 'job')).isHeld).to.equal(false);
+      expect((await lock.inspect('job')).isHeld).to.equal(false);
     });
   });
 
@@ -159,7 +159,7 @@ describe('A job that several hosts start with redlock run', function () {
     await work.begun();
     first.child.kill('SIGKILL');
     const lock = await locks.open({ connections: addressesOf(masters) });
-    await until(async () => !(await lock.inspect(null, 'job')).isHeld, "the first host's lock has expired", PATIENT_MS);
+    await until(async () => !(await lock.inspect('job')).isHeld, "the first host's lock has expired", PATIENT_MS);
     expect(await host('--skip --once-per 10m', 'echo again').ended).to.eql({ code: 0, output: '', errors: '' });
   });
 

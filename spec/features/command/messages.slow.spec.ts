@@ -93,7 +93,7 @@ describe('The output of the redlock command', function () {
     await lock.acquireLease(null, 'reports', LONG, { places: 1 });
     const { code, output, errors } = await run('release', 'reports', '--force', '--json');
     expect([code, (JSON.parse(output) as unknown[]).length, errors]).to.eql([0, 1, '']);
-    expect((await lock.inspect(null, 'reports')).isHeld).to.equal(false);
+    expect((await lock.inspect('reports')).isHeld).to.equal(false);
     expect((await run('release', 'free', '--force')).errors).to.equal('');
   });
 

@@ -70,7 +70,7 @@ describe('The redlock command with semaphores and read locks', function () {
     expect((await run('inspect', 'reports')).output).to.include('Free permits: 3 of 5');
 
     expect(JSON.parse((await run('release', 'reports', '--force', '--json')).output)).to.have.lengthOf(2);
-    expect(await holders[0]?.inspect(null, 'reports')).to.include({ isHeld: false });
+    expect(await holders[0]?.inspect('reports')).to.include({ isHeld: false });
   });
 
   it('lists each reader of a key', async () => {

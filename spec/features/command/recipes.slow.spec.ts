@@ -83,7 +83,7 @@ describe('The documented uses of the redlock command', function () {
       ]);
       const [, key = '', count = '', unit = ''] = /redlock run (\S+) .*--once-per (\d+)([mh])/.exec(line) ?? [];
       const lock = await locks.open({ connections: addressesOf(masters) });
-      const { holders } = await lock.inspect(null, `${key} redlock:once`);
+      const { holders } = await lock.inspect(`${key} redlock:once`);
       // The run marker expires slightly before the period ends, to allow for early timers.
       const periodMs = Number(count) * (unit === 'h' ? 3_600_000 : 60_000);
       expect(holders[0]?.remainingMs).to.be.within(periodMs / 2, periodMs - 10_000);
@@ -118,11 +118,7 @@ describe('The documented uses of the redlock command', function () {
     await work.begun();
     const second = run(`exec ${billing}`);
     const lock = await locks.open({ connections: addressesOf(masters) });
-    await until(
-      async () => (await lock.inspect(null, 'billing')).waiters.length === 1,
-      'the other host waits',
-      PATIENT_MS,
-    );
+    await until(async () => (await lock.inspect('billing')).waiters.length === 1, 'the other host waits', PATIENT_MS);
     first.child.kill('SIGTERM');
     await work.begun(2);
     await first.ended;
@@ -148,11 +144,7 @@ describe('The documented uses of the redlock command', function () {
     const line = /^redlock: waiting for the lock "job", held by web-1 since \S+Z\r?\n$/;
     await until(() => line.test(shown.terminal), 'the terminal shows who holds the lock', PATIENT_MS);
     await until(() => line.test(shown.verbose), 'the log shows it with --verbose', PATIENT_MS);
-    await until(
-      async () => (await lock.inspect(null, 'job')).waiters.length === 3,
-      'all three are waiting',
-      PATIENT_MS,
-    );
+    await until(async () => (await lock.inspect('job')).waiters.length === 3, 'all three are waiting', PATIENT_MS);
     await lock.releaseLock(null, 'job');
     await Promise.all(Object.values(commands).map(({ ended }) => ended));
     expect(shown.log).to.equal('done\n');

@@ -49,11 +49,7 @@ describe('The redlock command', function () {
     const lock = await locks.open({ connections: addressesOf(masters) });
     await lock.acquireLock(null, 'job', 600_000);
     const { child, ended } = start(['run', 'job', ...shell('echo never')]);
-    await until(
-      async () => (await lock.inspect(null, 'job')).waiters.length === 1,
-      'the command is waiting',
-      PATIENT_MS,
-    );
+    await until(async () => (await lock.inspect('job')).waiters.length === 1, 'the command is waiting', PATIENT_MS);
     child.kill('SIGINT');
     const { code, output } = await ended;
     expect([code, output]).to.eql([128 + 2, '']);
@@ -93,11 +89,7 @@ describe('The redlock command', function () {
     const command = `{ ${holder} & ${wait(begun)}; ${waiter}; wait; } | (${wait(go)}; sleep 0.5; wc -c)`;
     const { ended } = start([command], uris(), ['sh', '-c']);
     const lock = await locks.open({ connections: addressesOf(masters) });
-    await until(
-      async () => (await lock.inspect(null, 'job')).waiters.length > 0,
-      'the other command waits',
-      PATIENT_MS,
-    );
+    await until(async () => (await lock.inspect('job')).waiters.length > 0, 'the other command waits', PATIENT_MS);
     writeFileSync(go, '');
     const { output, errors } = await ended;
     expect([Number(output), errors]).to.eql([300_000, '']);

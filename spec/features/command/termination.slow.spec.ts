@@ -41,7 +41,7 @@ describe('The redlock command terminates every process of the job', function () 
     const { exited } = run('', '--ttl', '3000', '--', 'sh', '-c', EVERYWHERE);
     await work.begun(4);
     const lock = await locks.open({ connections: addressesOf(masters) });
-    await lock.forceRelease(null, 'job');
+    await lock.forceRelease('job');
     expect(await exited).to.equal(74);
     expect(work.isWorking(), 'a worker is running without the lock').to.equal(false);
   });
@@ -53,7 +53,7 @@ describe('The redlock command terminates every process of the job', function () 
     child.kill('SIGKILL');
     await until(() => !work.isWorking(), 'the workers have exited', PATIENT_MS);
     const lock = await locks.open({ connections: addressesOf(masters) });
-    expect((await lock.inspect(null, 'job')).isHeld, 'the lock outlasted the workers').to.equal(true);
+    expect((await lock.inspect('job')).isHeld, 'the lock outlasted the workers').to.equal(true);
     // The shells may print `Terminated` before or after the message.
     expect((await ended).errors).to.match(/^redlock: .* redlock was killed .* "job"$/m);
   });
@@ -78,7 +78,7 @@ describe('The redlock command terminates every process of the job', function () 
 
     expect(performance.now() - killedMs, 'the grace period').to.be.at.least(7_500);
     const lock = await locks.open({ connections: addressesOf(masters) });
-    expect((await lock.inspect(null, 'job')).isHeld, 'the lock outlasted the worker').to.equal(true);
+    expect((await lock.inspect('job')).isHeld, 'the lock outlasted the worker').to.equal(true);
     await ended;
   });
 
@@ -89,7 +89,7 @@ describe('The redlock command terminates every process of the job', function () 
     expect(await exited).to.equal(143);
     expect(work.isWorking(), 'a worker is running without the lock').to.equal(false);
     const lock = await locks.open({ connections: addressesOf(masters) });
-    expect((await lock.inspect(null, 'job')).isHeld).to.equal(false);
+    expect((await lock.inspect('job')).isHeld).to.equal(false);
   });
 
   it('after SIGTERM, even if a script traps it and waits for a worker in another process group', async () => {
@@ -119,7 +119,7 @@ describe('The redlock command terminates every process of the job', function () 
     let [renewals, lastMs] = [0, Infinity];
     await until(
       async () => {
-        const remainingMs = (await lock.inspect(null, 'job')).holders[0]?.remainingMs ?? 0;
+        const remainingMs = (await lock.inspect('job')).holders[0]?.remainingMs ?? 0;
         if (remainingMs > lastMs) renewals += 1;
         lastMs = remainingMs;
         return renewals === 3;

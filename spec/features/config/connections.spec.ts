@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { ConfigException, ConnectionException } from 'pip-services4-commons-node';
 import { ConfigParams, Descriptor, References } from '../../../lib';
+import { closeAndRelease } from '../../support/closeAndRelease';
 import { MasterConnection } from '../../support/MasterConnection';
 import { RedisServer } from '../../support/RedisServer';
 import { until } from '../../support/until';
@@ -53,7 +54,7 @@ describe('The connections of a lock', () => {
       const lock = await locks.open({ ...config, 'options.restart_guard': 0 });
       expect(lock.getStatus().quorum).to.equal(quorum);
       expect(await lock.tryAcquireLock('123', 'key', LONG)).to.equal(true);
-      await lock.close('123');
+      await closeAndRelease(lock);
     }
   });
 

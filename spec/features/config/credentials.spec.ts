@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { inspect } from 'node:util';
 import { ConnectionException } from 'pip-services4-commons-node';
 import { ConfigParams, Descriptor, References, type IReferences, type RedisLock } from '../../../lib';
+import { closeAndRelease } from '../../support/closeAndRelease';
 import { MasterConnection } from '../../support/MasterConnection';
 import { RedisServer } from '../../support/RedisServer';
 import { FAILING_OPEN, LONG, thrownBy, useLocks } from '../../support/locks';
@@ -91,7 +92,7 @@ describe('The credentials of a lock', () => {
       await client.call('SELECT', 3);
       expect(await client.call('EXISTS', 'key')).to.equal(1);
       client.close();
-      await lock.close('123');
+      await closeAndRelease(lock);
     }
   });
 

@@ -11,13 +11,17 @@ describe('A credential function that fails while the lock opens', () => {
 
   for (const [title, error, expected] of [
     ['a SyntaxError', syntaxError, 'SyntaxError'],
-    ['a wrapped SyntaxError', new Error(`No secret: ${syntaxError.message}`, { cause: syntaxError }), 'SyntaxError'],
+    ['a wrapped SyntaxError', new TypeError(`No secret: ${syntaxError.message}`, { cause: syntaxError }), 'TypeError'],
     ['an error of a YAML parser', Object.assign(new Error('1 | hunter2'), { name: 'YAMLException' }), 'YAMLException'],
-    ['its own description of a SyntaxError', new Error('the file is damaged', { cause: syntaxError }), 'is damaged'],
-    ['a SyntaxError with a cause', new SyntaxError('hunter2', { cause: new Error('other') }), 'SyntaxError'],
-    ['another error', new Error('the vault is sealed'), 'the vault is sealed'],
+    [
+      'an error whose cause has the secret',
+      new RangeError('the file is damaged', { cause: syntaxError }),
+      'RangeError',
+    ],
+    ['an error with a code', Object.assign(new Error('vault --token hunter2'), { code: 'ENOENT' }), 'Error ENOENT'],
+    ['an error with a request', Object.assign(new URIError('denied'), { headers: { token: 'hunter2' } }), 'URIError'],
   ] as const) {
-    it(`gives the caller ${title}, and loggers and tracers the cause without the secret`, async () => {
+    it(`gives the caller ${title}, and loggers and tracers its class without the secret`, async () => {
       const lines: string[] = [];
       const record = (...args: unknown[]): unknown => lines.push(inspect(args));
       const references = References.fromTuples(

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { type ApplicationException, ConfigException, ConnectionException } from 'pip-services4-commons-node';
 import { Descriptor, References, type RedisLock } from '../../../lib';
 import { RedisServer } from '../../support/RedisServer';
-import { addressesOf, FAILING_OPEN, LONG, thrownBy, useLocks, useMasters } from '../../support/locks';
+import { addressesOf, collectErrors, FAILING_OPEN, LONG, thrownBy, useLocks, useMasters } from '../../support/locks';
 
 const NAMES = ['primary-a', 'primary-b', 'primary-c'] as const;
 const OPTIONS = { node_timeout: LONG, connect_timeout: LONG };
@@ -43,13 +43,6 @@ describe('The name of a connection', () => {
         return () => lock.adoptLease('123', handedOver);
       },
     ],
-    [
-      'a release is not confirmed',
-      async (lock: RedisLock) => {
-        await lock.acquireLock('123', 'key', LONG);
-        return () => lock.releaseLock('123', 'key');
-      },
-    ],
   ];
   for (const [title, prepare] of failures) {
     it(`is in the message when ${title}`, async () => {
@@ -62,6 +55,17 @@ describe('The name of a connection', () => {
       }
     });
   }
+
+  it('is in the logged error when a release is not confirmed', async () => {
+    const errors: ApplicationException[] = [];
+    const lock = await locks.open({ connections: named(), options: OPTIONS }, collectErrors(errors));
+    await lock.acquireLock('123', 'key', LONG);
+    await setAclRule('-evalsha');
+    await lock.releaseLock('123', 'key').finally(() => setAclRule('+evalsha'));
+
+    expect(errors.map(({ code }) => code)).to.deep.equal(['NO_QUORUM']);
+    errors.forEach(expectAllNames);
+  });
 
   it('is in the message when an open fails', async () => {
     const lock = locks.create({ connections: named(), credential: WRONG_CREDENTIALS, options: OPTIONS });

@@ -71,7 +71,7 @@ for (const size of [1, 3]) {
     });
 
     it('are not lost if the lock is closed in the same turn', async () => {
-      const lock = await openBusy({ release_on_close: false });
+      const lock = await openBusy();
       await lock.acquireLock(null, 'key', LONG);
       await makeBusy(lock, 'further');
       await inOneTurn([() => lock.releaseLock(null, 'key'), () => lock.close(null)]);
@@ -89,9 +89,12 @@ for (const size of [1, 3]) {
       expect(writtenBefore).to.equal(size);
     });
 
-    it('do not wait for the end of the turn if they are the releases of close', async () => {
+    it('do not wait for the end of the turn if they are releases in answer to close', async () => {
       const lock = await openBusy();
-      const writes = countWrites('other');
+      const lease = await lock.mutex('held', { ttl: LONG }).acquire();
+      lease.signal.addEventListener('abort', () => void lease.release());
+      await makeBusy(lock, 'further');
+      const writes = countWrites('held');
       const [, writtenBefore] = await inOneTurn<unknown>([() => lock.close(null), writes]);
 
       expect(writtenBefore).to.equal(size);

@@ -159,7 +159,7 @@ describe('Redlock on a Redis Cluster, next to hosts that run the redlock package
       new ExtendingRedlock([client], { ...ONCE, options: GENEROUS_TIMEOUTS });
 
     for (const [loss, cause] of Object.entries({
-      'its release by force': (key: string): Promise<unknown> => quorumOnly.forceRelease(null, key),
+      'its release by force': (key: string): Promise<unknown> => quorumOnly.forceRelease(key),
       'an old host that has taken the plain key': (key: string): Promise<unknown> => redis.set(key, 'old', 'PX', LONG),
     })) {
       it(`notices ${loss}, and then writes no plain key`, async () => {
@@ -291,7 +291,7 @@ describe('Redlock on a Redis Cluster, next to hosts that run the redlock package
 
   it('takes over the plain key after a forced release', async () => {
     const stuck = await newHost.acquire(['stuck'], LONG);
-    await quorumOnly.forceRelease(null, 'stuck');
+    await quorumOnly.forceRelease('stuck');
     const next = await newHost.acquire(['stuck'], LONG);
 
     expect([await succeeds(stuck.extend(LONG)), await succeeds(stuck.release())]).to.eql([false, false]);

@@ -139,23 +139,13 @@ describe('A Redlock in an application', () => {
     });
 
     it('differs from a RedisLock, whose local calls wait behind a dropped lease', async () => {
-      const lock = await locks.opener(masters)({ release_on_close: false });
+      const lock = await locks.opener(masters)();
       await Promise.all(
         Array.from({ length: COUNT }, (_, index) => lock.acquireLease(null, `key/${index}`, LONG).then(() => null)),
       );
       await nextTurn();
 
       expect(heldCount()).to.equal(COUNT);
-    });
-
-    it('releases the dropped ones too with release_on_close', async () => {
-      const redlock = create({ release_on_close: true });
-      await acquireMany(redlock, () => null);
-      await nextTurn();
-      collectGarbage();
-      await redlock.quit();
-
-      await until(async () => (await masters[0]?.command('DBSIZE')) === 0, 'the locks are released');
     });
   });
 });

@@ -96,7 +96,7 @@ describe('The options of a Redlock', () => {
       });
 
       it('a lock outlasts its clients', async () => {
-        const redlock = create({ ...GENEROUS_TIMEOUTS, release_on_close: blank });
+        const redlock = create(GENEROUS_TIMEOUTS);
         const lock = await redlock.acquire(['a'], LONG);
         await redlock.quit();
         client = client.duplicate();

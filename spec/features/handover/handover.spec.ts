@@ -109,12 +109,13 @@ describe('A lease that is handed over', function () {
     expect((await waiting).isValid()).to.equal(true);
   });
 
-  it('is released when the instance that adopted it is closed', async () => {
+  it('is told to stop, and keeps its lock, when the instance that adopted it is closed', async () => {
     const [lock, nextHolder] = [await locks.open(config()), await locks.open(config())];
-    await nextHolder.adoptLease('123', (await lock.acquireLease('123', 'key', LONG)).handOver());
+    const { signal } = await nextHolder.adoptLease('123', (await lock.acquireLease('123', 'key', LONG)).handOver());
     await nextHolder.close('123');
 
-    expect(await lock.tryAcquireLock('123', 'key', LONG)).to.equal(true);
+    expect(signal.reason).to.have.property('code', 'CLOSED');
+    expect(await lock.tryAcquireLock('123', 'key', LONG)).to.equal(false);
   });
 
   it('cannot be adopted after it has expired, or while someone else holds the key', async () => {

@@ -127,8 +127,8 @@ describe('The options of a lease', () => {
     expect((await thrownBy(call, BadRequestException, 'BAD_TTL')).message).to.include('maxHold');
   });
 
-  it('do not allow an extension after close, even with release_on_close: false', async () => {
-    const lock = await locks.open({ connections: addressesOf(masters), options: { release_on_close: false } });
+  it('do not allow an extension after close', async () => {
+    const lock = await open();
     const lease = await lock.acquireLease('123', 'key', LONG);
     await lock.close('123');
     await thrownBy(lease.extend(LONG), InvalidStateException, 'CLOSED');

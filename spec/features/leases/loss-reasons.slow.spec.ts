@@ -42,7 +42,7 @@ describe('The error and the warning of a lost lease', () => {
   it('name a forced release', async () => {
     const lock = await open();
     const lease = await acquire(lock);
-    await lock.forceRelease(null, 'key');
+    await lock.forceRelease('key');
     await expectCause(lease, /forceRelease/);
   });
 
@@ -51,7 +51,7 @@ describe('The error and the warning of a lost lease', () => {
   });
 
   it('name close as the end of the renewals', async () => {
-    const lock = await open({ ...GENEROUS_TIMEOUTS, release_on_close: false });
+    const lock = await open(GENEROUS_TIMEOUTS);
     const lease = await acquire(lock);
     await lock.close(null);
     await expectCause(lease, /close\(\)/);

@@ -20,6 +20,7 @@ describe('The options of a release', () => {
   const mistakes: readonly (readonly unknown[])[] = [
     [{ keepfor: LONG }],
     [{ keep_for: LONG }],
+    [LONG],
     [null, { keepFor: LONG }],
     ['123', { keepFor: LONG }],
   ];
@@ -42,7 +43,6 @@ describe('The options of a release', () => {
     [new Error('x')],
     // The result of the previous step, as in `promise.then(release)`.
     [{ id: 17 }],
-    [LONG],
     [undefined, 0, []],
   ]) {
     it(`are treated as absent in ${JSON.stringify(args)}`, async () => {

@@ -5,7 +5,7 @@ import { Rounds } from '../../../lib/quorum/Rounds';
 import { gate } from '../../support/gate';
 import { LONG, useLocks, useMasters } from '../../support/locks';
 import { until } from '../../support/until';
-import { rejectionOf } from '../../support/waiting';
+import { promptly, rejectionOf } from '../../support/waiting';
 
 describe('A call from a listener or a logger', () => {
   const locks = useLocks();
@@ -51,16 +51,15 @@ describe('A call from a listener or a logger', () => {
       expect(lock.isOpen()).to.equal(name === 'open');
       await lock.open();
 
-      expect(await lock.tryAcquireLock(null, 'key', LONG)).to.equal(true);
+      expect(await lock.tryAcquireLock(null, 'next', LONG)).to.equal(true);
     });
   }
 
-  it('cannot start a drain once close has released the locks', async () => {
+  it('cannot start a drain once close has told the holders to stop', async () => {
     const lock = await open();
-    const closed = Promise.all([lock.close(), lock.close({ drain: LONG })]);
+    await lock.acquireLock(null, 'key', LONG);
 
-    expect(await rejectionOf(lock.releaseLock(null, 'key'))).to.include({ code: 'NOT_OPENED' });
-    await closed;
+    await promptly(Promise.all([lock.close(), lock.close({ drain: LONG })]), 'the lock has closed without a drain');
   });
 
   it('starts no second opening by reading the status', async () => {
@@ -86,7 +85,7 @@ describe('A call from a listener or a logger', () => {
   it('sends no attempt if close follows it in the same tick, because nothing would release its grant', async () => {
     const lock = await open();
     const batch = gate();
-    const holding = rejectionOf(lock.mutex('key').withLock(() => batch.passed));
+    const holding = lock.mutex('key').withLock(() => batch.passed);
     await until(() => lock.getStatus().held === 1, 'the lock is held');
     const attempts = spy(Rounds.prototype, 'acquire');
     const [error] = await Promise.all([rejectionOf(lock.mutex('key').acquire()), lock.close()]);

@@ -62,7 +62,7 @@ describe('A holder whose instance is closed', () => {
       expect(await outcome).to.be.instanceOf(RangeError);
     });
 
-    it('sees its signal abort before close sends any release', async () => {
+    it('sees its signal abort within the call of close', async () => {
       const lock = await open();
       const leases = await Promise.all(['one', 'two'].map((key) => lock.acquireLease('123', key, LONG)));
       const aborts: unknown[] = [];
@@ -76,7 +76,6 @@ describe('A holder whose instance is closed', () => {
         ['CLOSED', false],
       ]);
       await closed;
-      for (const key of ['one', 'two']) await until(() => existsOnNone(masters, key), `${key} is free`);
     });
 
     it('gets an aborted signal if it first reads the signal after the close', async () => {
@@ -84,15 +83,15 @@ describe('A holder whose instance is closed', () => {
       const lease = await lock.acquireLease('123', 'key', LONG);
       await lock.close('123');
 
-      expect(lease.isValid()).to.equal(false);
       expect(abortCode(lease)).to.equal('CLOSED');
+      expect(lease.isValid()).to.equal(false);
       await thrownBy(lease.extend(LONG), InvalidStateException, 'CLOSED');
       await thrownBy(
         Promise.resolve().then(() => lease.handOver()),
         InvalidStateException,
         'CLOSED',
       );
-      expect((await lease.release()).kind).to.equal('released');
+      expect((await lease.release()).kind).to.equal('unconfirmed');
     });
 
     it('does not see its signal abort if it had already released the lock', async () => {
@@ -105,25 +104,38 @@ describe('A holder whose instance is closed', () => {
       expect(signal.aborted).to.equal(false);
     });
 
-    it('keeps its lock when release_on_close is off', async () => {
-      const lock = await open({ release_on_close: false });
-      const { lease, outcome, end } = await begin(lock);
+    it('keeps the others out while its callback goes on', async () => {
+      const lock = await open();
+      const { outcome, end } = await begin(lock);
       await lock.close('123');
 
-      expect(lease.isValid()).to.equal(true);
-      expect(lease.signal.aborted).to.equal(false);
       expect(await (await open()).tryAcquireLock('456', 'key', LONG)).to.equal(false);
       end();
-      expect(await outcome).to.eql({ rows: 7 });
+      await thrownBy(outcome, InvalidStateException, 'CLOSED');
     });
 
-    it('sees its signal abort after the TTL when release_on_close is off, because renewals have stopped', async () => {
-      const lock = await open({ release_on_close: false });
+    it('releases its lock before close returns if its callback stops at the signal', async () => {
+      const lock = await open();
+      const { lease, outcome, end } = await begin(lock);
+      lease.signal.addEventListener('abort', end);
+      await Promise.all([lock.close('123'), thrownBy(outcome, InvalidStateException, 'CLOSED')]);
+
+      await until(isFree, 'the key is free');
+    });
+
+    it('gets its result from withLock if its callback has never used the signal', async () => {
+      const lock = await open();
+
+      expect(await lock.mutex('key').withLock(() => lock.close('123').then(() => 'done'))).to.equal('done');
+    });
+
+    it('loses its lock after the TTL, because renewals have stopped', async () => {
+      const lock = await open();
       const lease = await lock.acquireLease('123', 'key', 300, { autoRenew: true });
       await lock.close('123');
 
-      await until(() => lease.signal.aborted, 'the signal is aborted');
-      expect(abortCode(lease)).to.equal('LOCK_LOST');
+      await until(() => !lease.isValid(), 'the lease has ended');
+      await until(isFree, 'the key has expired');
     });
   });
 
@@ -232,18 +244,17 @@ describe('A holder whose instance is closed', () => {
       );
       await lease.release();
       await closed;
-      await thrownBy(lock.releaseLock('123', 'key'), InvalidStateException, 'NOT_OPENED');
     });
 
-    it('sees its signal abort when the drain time is up', async () => {
+    it('sees its signal abort when the drain time is up, and keeps the others out', async () => {
       const lock = await open();
       const { lease, outcome, end } = await begin(lock);
       await lock.close('123', { drain: 50 });
 
       expect(abortCode(lease)).to.equal('CLOSED');
+      expect(await (await open()).tryAcquireLock('456', 'key', LONG)).to.equal(false);
       end();
       await thrownBy(outcome, InvalidStateException, 'CLOSED');
-      await until(isFree, 'the key is free');
     });
 
     it('does not delay the close once it has lost its lock', async () => {

@@ -1,4 +1,5 @@
 import { expect } from 'chai';
+import { closeAndRelease } from '../../support/closeAndRelease';
 import { awakeMs } from '../../support/AwakeClock';
 import { TcpProxy } from '../../support/TcpProxy';
 import { until } from '../../support/until';
@@ -23,7 +24,7 @@ describe('Closing a lock while masters fail', () => {
     const round = lock.tryAcquireLock('123', 'key', LONG).catch((error: unknown) => error);
 
     // Closing waits up to one node_timeout for calls in flight, and another for the releases.
-    expect(await awakeMs(() => lock.close('123'))).to.be.below(2 * 200 + SLACK_MS);
+    expect(await awakeMs(() => closeAndRelease(lock))).to.be.below(2 * 200 + SLACK_MS);
     expect(await round).to.have.property('code');
   });
 
@@ -36,7 +37,7 @@ describe('Closing a lock while masters fail', () => {
       'all masters are unavailable',
     );
 
-    expect(await awakeMs(() => lock.close('123'))).to.be.below(150);
+    expect(await awakeMs(() => closeAndRelease(lock))).to.be.below(150);
   });
 
   it('finishes when a connection breaks at the same time', async () => {

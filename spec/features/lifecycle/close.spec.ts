@@ -52,19 +52,8 @@ describe('Closing a lock', () => {
     }
   });
 
-  it('releases the held locks', async () => {
+  it('keeps the held locks, and has forgotten them when it is opened again', async () => {
     const lock = await locks.open(configOf());
-    await Promise.all(['one', 'two'].map((key) => lock.acquireLock('123', key, LONG)));
-    await lock.close('123');
-
-    const values = async (): Promise<readonly unknown[]> =>
-      (await Promise.all(['one', 'two'].map((key) => valuesOn(masters, key)))).flat();
-    await until(async () => (await values()).every((value) => value === null), 'no lock is held');
-    expect(lock.getStatus().held).to.equal(0);
-  });
-
-  it('keeps the held locks when release_on_close is off', async () => {
-    const lock = await locks.open(configOf({ release_on_close: false }));
     await lock.acquireLock('123', 'key', LONG);
     await until(() => existsOnAll(masters, 'key'), 'every master has the lock');
     const held = await valuesOn(masters, 'key');

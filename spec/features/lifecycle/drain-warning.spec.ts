@@ -6,7 +6,7 @@ import { expect } from 'chai';
 import { collectWarnings, LONG, useLocks, useMasters } from '../../support/locks';
 import { forkTypescript } from '../../support/typescript';
 
-describe('The warning at the end of a drain', () => {
+describe('The warning of close about the locks that it leaves', () => {
   const masters = useMasters(1);
   const locks = useLocks();
   const logged: string[] = [];
@@ -22,24 +22,24 @@ describe('The warning at the end of a drain', () => {
     await Promise.all([lock.close({ drain: 20 }), lock.close({ drain: 20 })]);
 
     expect(warnings()).to.have.lengthOf(1);
-    expect(warnings()[0]).to.include('"report" and 1 more').and.include('20 ms').and.not.include('acquireLock');
+    expect(warnings()[0]).to.include('"report" and 1 more').and.not.include('acquireLock');
     expect(warnings()[0], 'an empty last sentence').not.to.match(/\s$/);
   });
 
-  it('also comes if release_on_close is off, without advising that option', async () => {
-    const lock = await open({ release_on_close: false });
-    await lock.acquireLock('job', 'report', LONG);
-    await lock.close({ drain: 20 });
+  it('also comes without a drain, and advises one', async () => {
+    const lock = await open();
+    await lock.mutex('report').acquire();
+    await lock.close();
 
     expect(warnings()).to.have.lengthOf(1);
-    expect(warnings()[0]).to.include('"report"').and.not.include('release_on_close');
+    expect(warnings()[0]).to.include('"report"').and.include('drain');
   });
 
-  it('does not come if the holders finish in time, or without a drain', async () => {
+  it('does not come if the holders finish in time, with or without a drain', async () => {
     const [drained, closed] = [await open(), await open()];
     const lease = await drained.mutex('first').acquire();
-    await closed.mutex('second').acquire();
-    await Promise.all([drained.close({ drain: LONG }), lease.release(), closed.close()]);
+    const other = await closed.mutex('second').acquire();
+    await Promise.all([drained.close({ drain: LONG }), lease.release(), closed.close(), other.release()]);
 
     expect(warnings()).to.deep.equal([]);
   });

@@ -65,7 +65,7 @@ describe('The first call while Redis is not up yet', () => {
   it('does not make open or a less patient call wait with it', async () => {
     const lock = create();
     const patient = inBackground(lock.mutex('a').acquire({ timeout: LONG }));
-    await Promise.all([lock.open(), lock.mutex('b').tryAcquire(), lock.inspect(null, 'c')].map(failsPromptly));
+    await Promise.all([lock.open(), lock.mutex('b').tryAcquire(), lock.inspect('c')].map(failsPromptly));
     await failsPromptly(lock.open());
     await proxy().accept();
 

@@ -113,7 +113,8 @@ describe('A lock in an `await using` block', () => {
     {
       await using lock = new RedisLock({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
       inBlock = lock;
-      await lock.mutex('key').acquire();
+      const lease = await lock.mutex('key').acquire();
+      lease.signal.addEventListener('abort', () => void lease.release());
       expect(lock.getStatus().held).to.equal(1);
     }
 

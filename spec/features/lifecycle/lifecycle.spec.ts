@@ -1,6 +1,7 @@
 import { expect } from 'chai';
 import { ConfigException, InvalidStateException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../../lib';
+import { closeAndRelease } from '../../support/closeAndRelease';
 import type { Master } from '../../support/Master';
 import { startMasters } from '../../support/masters';
 import { addressesOf, LONG, thrownBy, useLocks } from '../../support/locks';
@@ -31,7 +32,6 @@ describe('A lock', () => {
     ['tryAcquireLock', (lock) => lock.tryAcquireLock('123', 'key', LONG)],
     ['acquireLock', (lock) => lock.acquireLock('123', 'key', LONG, LONG)],
     ['acquire', (lock) => lock.acquire('123', 'key')],
-    ['releaseLock', (lock) => lock.releaseLock('123', 'key')],
   ];
   for (const [name, use] of uses) {
     it(`rejects ${name} before open, while it is opening or closing, and after close`, async () => {
@@ -49,6 +49,15 @@ describe('A lock', () => {
     });
   }
 
+  it('rejects releaseLock until it has been opened, but not while it is closing or after close', async () => {
+    const lock = locks.create(configOf(0));
+    const release = (): Promise<void> => lock.releaseLock('123', 'key');
+    await thrownBy(release(), InvalidStateException, 'NOT_OPENED');
+    await Promise.all([lock.open('123'), thrownBy(release(), InvalidStateException, 'NOT_OPENED')]);
+    await Promise.all([lock.close('123'), release()]);
+    await release();
+  });
+
   it('can be opened again after each close', async () => {
     const lock = locks.create(configOf(0));
     for (let cycle = 0; cycle < 3; cycle++) {
@@ -56,7 +65,7 @@ describe('A lock', () => {
       expect(lock.getStatus()).to.include({ isOpen: true, held: 0, waiters: 0 });
       expect(await lock.tryAcquireLock('123', 'key', LONG)).to.equal(true);
       expect(lock.getStatus().held).to.equal(1);
-      await lock.close('123');
+      await closeAndRelease(lock);
       expect(lock.getStatus()).to.deep.equal({
         ...{ isOpen: false, canLock: false },
         ...{ quorum: 0, masters: [], held: 0, waiters: 0, leases: [], waits: [] },
@@ -107,7 +116,7 @@ describe('A lock', () => {
     lock.configure(configOf(1, { key_prefix: 'new: ' }));
     await lock.acquireLock('123', 'key', LONG);
     expect([await isHeldOn(0, 'key'), await isHeldOn(1, 'new: key')]).to.deep.equal([true, false]);
-    await lock.close('123');
+    await closeAndRelease(lock);
     await lock.open('123');
     await lock.acquireLock('123', 'key', LONG);
 

@@ -145,15 +145,15 @@ describe('Inspecting locks through an instance that was never opened', () => {
   it('opens the instance', async () => {
     await create().mutex('key').acquire();
 
-    expect((await create().inspect(null, 'key')).isHeld).to.equal(true);
-    expect((await create().list(null)).map(({ key }) => key)).to.eql(['key']);
-    expect(await create().forceRelease(null, 'key')).to.have.lengthOf(1);
+    expect((await create().inspect('key')).isHeld).to.equal(true);
+    expect((await create().list()).map(({ key }) => key)).to.eql(['key']);
+    expect(await create().forceRelease('key')).to.have.lengthOf(1);
   });
 
   it('does not open the instance after close', async () => {
     const lock = create();
     await lock.close(null);
-    for (const call of [lock.inspect(null, 'key'), lock.list(null), lock.forceRelease(null, 'key')]) {
+    for (const call of [lock.inspect('key'), lock.list(), lock.forceRelease('key')]) {
       await thrownBy(call, InvalidStateException, 'NOT_OPENED');
     }
   });

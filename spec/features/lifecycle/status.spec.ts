@@ -1,12 +1,12 @@
 import { expect } from 'chai';
 import { inspect } from 'node:util';
-import { ConflictException, ConnectionException } from 'pip-services4-commons-node';
+import { type ApplicationException, ConflictException, ConnectionException } from 'pip-services4-commons-node';
 import type { MasterStatus, RedisLock } from '../../../lib';
 import type { Master } from '../../support/Master';
 import { startMasters } from '../../support/masters';
 import { untilReady } from '../../support/readiness';
 import { until } from '../../support/until';
-import { addressesOf, LONG, setForeignLock, thrownBy, useLocks } from '../../support/locks';
+import { addressesOf, collectErrors, LONG, setForeignLock, thrownBy, useLocks } from '../../support/locks';
 
 const NODE_TIMEOUT_MS = 500;
 const PASSWORD = 'zzhunter2zz';
@@ -163,6 +163,8 @@ describe('The status of a lock', () => {
 
   it('shows no password and no token, and neither do the lock and its errors', async () => {
     const lock = create();
+    const logged: ApplicationException[] = [];
+    lock.setReferences(collectErrors(logged));
     const shown: string[] = [];
     const show = (...values: unknown[]): void => {
       for (const value of values) shown.push(inspect(value, { depth: 20, showHidden: true }), JSON.stringify(value));
@@ -181,7 +183,9 @@ describe('The status of a lock', () => {
       'all masters are unavailable',
     );
     const acquireError = await thrownBy(lock.tryAcquireLock('123', 'other', LONG), ConnectionException, 'NO_QUORUM');
-    const releaseError = await thrownBy(lock.releaseLock('123', 'key'), ConnectionException, 'NO_QUORUM');
+    logged.splice(0);
+    await lock.releaseLock('123', 'key');
+    const releaseError = logged[0] ?? expect.fail('the release has logged no error');
     show(
       lock,
       lock.getStatus(),

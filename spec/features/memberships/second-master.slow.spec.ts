@@ -103,7 +103,7 @@ describe('A second master', function () {
   });
 
   it('gets back a lock that outlives the guard if both masters restart in turn while they are idle', async () => {
-    const lock = await open(pick(0, 1), { release_on_close: false });
+    const lock = await open(pick(0, 1));
     await lock.acquireLease(null, 'daily', DAY_MS, { autoRenew: false });
     await lock.close(null);
     for (const server of pick(1, 0)) {
@@ -116,7 +116,7 @@ describe('A second master', function () {
   });
 
   it('gets back the locks of its own membership if it restarts while that is in use', async () => {
-    const lock = await open(pick(0, 1), { release_on_close: false });
+    const lock = await open(pick(0, 1));
     await lock.acquireLease(null, 'held', LONG / 2, { autoRenew: false });
     await lock.close(null);
     await serverAt(servers, 1).restartEmpty();

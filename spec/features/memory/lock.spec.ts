@@ -3,6 +3,10 @@
 import { describeInMemory } from './inMemory';
 
 describeInMemory('pip-services/contract.spec.ts');
+describeInMemory('pip-services/release-after-work.spec.ts');
+describeInMemory('pip-services/release-by-caller.spec.ts');
+describeInMemory('pip-services/shutdown.spec.ts');
+describeInMemory('pip-services/timeout-and-retries.spec.ts');
 describeInMemory('mutex/exclusion.slow.spec.ts');
 describeInMemory('semaphores/semaphore.spec.ts');
 describeInMemory('readers/readers.spec.ts');

@@ -25,19 +25,18 @@ describe('A lock on memory://', () => {
     expect(await stranger.tryAcquireLock(null, 'key', LONG)).to.equal(true);
   });
 
-  it('is released when its instance is closed, and the instance can be reopened', async () => {
-    const [first, second] = [await open(), await open()];
-    await first.acquireLock(null, 'key', LONG);
-    const waiting = second.acquireLease(null, 'key', LONG, { timeout: LONG });
-    await first.close(null);
-    await (await waiting).release();
-    await first.open(null);
+  it('can be locked again by an instance that is reopened', async () => {
+    const lock = await open();
+    await lock.acquireLock(null, 'key', LONG);
+    await lock.releaseLock(null, 'key');
+    await lock.close(null);
+    await lock.open(null);
 
-    expect(await first.tryAcquireLock(null, 'key', LONG)).to.equal(true);
+    expect(await lock.tryAcquireLock(null, 'key', LONG)).to.equal(true);
   });
 
-  it('stays held after close with release_on_close off, as on a real server', async () => {
-    const [first, second] = [await open({ release_on_close: false }), await open()];
+  it('stays held after close, as on a real server', async () => {
+    const [first, second] = [await open(), await open()];
     await first.acquireLock(null, 'key', LONG);
     await first.close(null);
 
@@ -48,14 +47,14 @@ describe('A lock on memory://', () => {
     const [first, second] = [await open({ owner: 'web-1', key_prefix: 'a*' }), await open({ key_prefix: 'a*' })];
     for (const key of ['orders/1', 'orders/22', 'orders?']) await first.acquireLease(null, key, LONG);
     const found = async (pattern: string): Promise<readonly string[]> =>
-      (await second.list(null, pattern)).map(({ key }) => key);
+      (await second.list({ pattern })).map(({ key }) => key);
 
     expect(await found('orders/*')).to.eql(['orders/1', 'orders/22']);
     expect(await found('orders/?')).to.eql(['orders/1']);
     expect(await found('orders/[2-9]*')).to.eql(['orders/22']);
     expect(await found('orders\\?')).to.eql(['orders?']);
-    expect((await second.inspect(null, 'orders/1')).holders[0]).to.include({ owner: 'web-1' });
-    expect(await second.forceRelease(null, 'orders/1')).to.have.lengthOf(1);
+    expect((await second.inspect('orders/1')).holders[0]).to.include({ owner: 'web-1' });
+    expect(await second.forceRelease('orders/1')).to.have.lengthOf(1);
     const lease = await first.acquireLease(null, 'other', LONG);
     expect((await second.adoptLease(null, lease.handOver())).isValid()).to.equal(true);
     expect(second.getStatus()).to.deep.include({ canLock: true, quorum: 1, held: 1 });

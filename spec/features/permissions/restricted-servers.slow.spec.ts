@@ -51,7 +51,7 @@ describe('A server that restricts scripts', () => {
 
     const lease = await first.mutex('stock').acquire();
     const waiting = second.mutex('stock').acquire({ timeout: 10 * LONG });
-    await until(async () => (await first.inspect(null, 'stock')).waiters.length === 1, 'the second instance waits');
+    await until(async () => (await first.inspect('stock')).waiters.length === 1, 'the second instance waits');
     await lease.release();
     await (await waiting).release();
     expect(warnings.filter((warning) => warning.includes('key_prefix'))).to.deep.equal([]);

@@ -75,14 +75,14 @@ describe('A source of passwords that starts to fail', () => {
 
   it('causes one warning for all masters, and another only after it has worked again', async () => {
     const lock = await open({ connections: addressesOf(servers), credential: { username: 'app', password } });
-    await reconnect(lock, new Error('the vault is sealed'));
-    await reconnect(lock, new Error('the vault is still sealed'));
+    await reconnect(lock, new RangeError('the vault is sealed'));
+    await reconnect(lock, new TypeError('the vault is still sealed'));
     await reconnect(lock, null);
-    await reconnect(lock, 'the role has expired');
+    await reconnect(lock, Object.assign(new Error('the role has expired'), { code: 'EXPIRED' }));
 
     expect(warnings).to.have.lengthOf(2);
-    expect(warnings[0]).to.include('credential').and.to.include('the vault is sealed');
-    expect(warnings[1]).to.include('the role has expired');
+    expect(warnings[0]).to.include('credential').and.to.include('RangeError').and.not.include('sealed');
+    expect(warnings[1]).to.include('EXPIRED').and.not.include('role');
   });
 
   for (const [title, thrown] of [
@@ -109,10 +109,10 @@ describe('A source of passwords that starts to fail', () => {
         { options: { socket: { host, port }, credentialsProvider }, sendCommand() {}, duplicate() {}, connect() {} },
       ],
     });
-    await reconnect(lock, new Error('the vault is sealed'));
+    await reconnect(lock, new RangeError('the vault is sealed'));
 
     expect(warnings).to.have.lengthOf(1);
-    expect(warnings[0]).to.include('the vault is sealed');
+    expect(warnings[0]).to.include('RangeError').and.not.include('sealed');
   });
 });
 

@@ -6,6 +6,7 @@ import type { RedisLock } from '../../../lib';
 import { ACQUIRE_MUTEX, permitKey, semaphoreOf } from '../../../lib/protocol/lockKinds';
 import { tokenFactory } from '../../../lib/protocol/token';
 import { channelName } from '../../../lib/protocol/waitQueue';
+import { closeAndRelease } from '../../support/closeAndRelease';
 import {
   addressesOf,
   collectWarnings,
@@ -102,7 +103,7 @@ describe('A waiter', () => {
       void inBackground(warned.acquireLock('123', 'key', LONG, LONG));
       await until(() => warnings.some((text) => text.includes('SUBSCRIBE')), 'a warning is logged');
       await warned.close();
-      await holding.close();
+      await closeAndRelease(holding);
       await until(() => existsOnNone(servers, 'key'), 'the key is free');
 
       const advised = warnings.find((text) => text.includes('SUBSCRIBE'))?.match(/(?<= )[+&~][\w|:*]+/g) ?? [];

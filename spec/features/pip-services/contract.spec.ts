@@ -41,25 +41,6 @@ describeOnMasters('A lock', (fixture) => {
     expect(second.getStatus().held).to.equal(1);
   });
 
-  it('is released by any caller of its instance, even one whose acquire has failed', async () => {
-    const [shared, other] = [await open(), await open()];
-    await shared.acquireLock('holder', 'key', LONG);
-    await thrownBy(shared.acquireLock('loser', 'key', LONG, 0), ConflictException, 'LOCK_TIMEOUT');
-    await shared.releaseLock('loser', 'key');
-
-    await until(() => other.tryAcquireLock('123', 'key', LONG), 'the key is free');
-  });
-
-  it('is taken from the next holder in the same instance by a second release', async () => {
-    const [shared, other] = [await open(), await open()];
-    await shared.acquireLock('first', 'key', LONG);
-    await shared.releaseLock('first', 'key');
-    await shared.acquireLock('next', 'key', LONG, LONG);
-    await shared.releaseLock('first', 'key');
-
-    await until(() => other.tryAcquireLock('123', 'key', LONG), 'the key is free');
-  });
-
   it('is granted to a waiter after its release', async () => {
     const [holder, waiter] = [await open(), await open()];
     await holder.acquireLock('123', 'key', LONG);

@@ -71,6 +71,7 @@ describe('The documented example', () => {
       await lock.releaseLock(context, 'key');
       await lock.acquireLock(context, 'key', 60_000, 0);
       await lock.acquire(context, 'other key');
+      for (const key of ['key', 'other key']) await lock.releaseLock(context, key);
       await lock.close(context);
       expect(await masters[0]?.command('EXISTS', 'key', 'other key')).to.equal(0);
     });

@@ -55,13 +55,12 @@ describe('The quorum of a lock', () => {
       const lock = await open(size);
       expect(lock.getStatus().quorum).to.equal(quorum);
       await kill(lock, size - quorum);
-      await lock.acquireLock('123', 'held', LONG);
-      await lock.releaseLock('123', 'held');
-      await lock.acquireLock('123', 'held', LONG);
+      expect(await (await lock.acquireLease('123', 'held', LONG)).release()).to.include({ kind: 'released' });
+      const lease = await lock.acquireLease('123', 'held', LONG);
       await kill(lock, size - quorum + 1);
 
       expect(await outcome(lock)).to.equal('NO_QUORUM');
-      await thrownBy(lock.releaseLock('123', 'held'), ConnectionException, 'NO_QUORUM');
+      expect(await lease.release()).to.include({ kind: 'unconfirmed' });
       const running = masters.slice(size - quorum + 1, size);
       await until(() => existsOnNone(running, 'key'), 'no master has the lock');
     });

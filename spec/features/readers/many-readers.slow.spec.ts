@@ -20,7 +20,7 @@ describe('Many readers of a key', () => {
   const read = (lock: RedisLock, ttlMs = TTL_MS): Promise<Lease> => lock.acquireLease(null, 'prices', ttlMs, SHARED);
   const fill = (lock: RedisLock): Promise<readonly Lease[]> =>
     Promise.all(Array.from({ length: READERS }, () => read(lock)));
-  const holders = async (lock: RedisLock): Promise<number> => (await lock.inspect(null, 'prices')).holders.length;
+  const holders = async (lock: RedisLock): Promise<number> => (await lock.inspect('prices')).holders.length;
   const onAll = async (...command: readonly string[]): Promise<readonly unknown[]> =>
     (await Promise.all(masters.map((master) => master.command(...(command as [string]))))).flat();
   const areIndexed = async (): Promise<boolean> =>

@@ -55,7 +55,7 @@ describe('Read locks', () => {
     const [lost = '', kept = ''] = await tokens();
     const controller = new AbortController();
     const writing = write.acquire({ signal: controller.signal }).catch(() => {});
-    await until(async () => (await lock.inspect(null, 'prices')).waiters.length === 1, 'the writer waits');
+    await until(async () => (await lock.inspect('prices')).waiters.length === 1, 'the writer waits');
     await masters[0]?.command('SET', 'prices', kept, 'PX', TTL_MS);
     await first.extend(TTL_MS);
 

@@ -44,7 +44,7 @@ for (const size of [1, 3]) {
       const [reader, writer, late] = await Promise.all([open(), open(), open()]);
       const reading = await reader.acquireLease(null, 'prices', TTL_MS, SHARED);
       const writing = writer.acquireLease(null, 'prices', TTL_MS, EXCLUSIVE);
-      await until(async () => (await reader.inspect(null, 'prices')).waiters.length === 1, 'the writer waits');
+      await until(async () => (await reader.inspect('prices')).waiters.length === 1, 'the writer waits');
       expect(await late.tryAcquireLease(null, 'prices', TTL_MS, { shared: true })).to.equal(null);
       await reading.release();
 
@@ -60,7 +60,7 @@ for (const size of [1, 3]) {
       const writing = writer.acquireLease(null, 'prices', TTL_MS, { ...EXCLUSIVE, signal: stop.signal });
       const ended = writing.catch((error: unknown) => error);
       const waits = async (count: number): Promise<boolean> =>
-        (await reader.inspect(null, 'prices')).waiters.length === count;
+        (await reader.inspect('prices')).waiters.length === count;
       await until(() => waits(1), 'the writer waits');
       const late = [firstLate, secondLate].map((client) =>
         client.acquireLease(null, 'prices', TTL_MS, { shared: true, timeout: LONG_MS }),
@@ -78,7 +78,7 @@ for (const size of [1, 3]) {
         const [reader, writers, late] = await Promise.all([open(), slow(), slow()]);
         await reader.acquireLease(null, 'prices', LONG_MS, SHARED);
         const waits = async (count: number): Promise<boolean> =>
-          (await reader.inspect(null, 'prices')).waiters.length === count;
+          (await reader.inspect('prices')).waiters.length === count;
         const stop = new AbortController();
         void inBackground(writers.acquireLease(null, keys, TTL_MS, { timeout: LONG_MS, signal: stop.signal }));
         await until(() => waits(1), 'the first writer waits');
@@ -120,10 +120,10 @@ for (const size of [1, 3]) {
       const [first, second, writer] = await Promise.all([open(), open(), open()]);
       for (const reader of [first, first, second]) await reader.acquireLease(null, 'prices', TTL_MS, { shared: true });
       const waiting = [1, 2].map(() => writer.acquireLease(null, 'prices', TTL_MS, EXCLUSIVE));
-      await until(async () => (await first.inspect(null, 'prices')).waiters.length === 1, 'the writer waits');
-      expect((await first.inspect(null, 'prices')).holders).to.have.length(3);
+      await until(async () => (await first.inspect('prices')).waiters.length === 1, 'the writer waits');
+      expect((await first.inspect('prices')).holders).to.have.length(3);
       expect(writer.getStatus().waits).to.eql([{ keys: ['prices'], waiters: 2 }]);
-      expect(await first.forceRelease(null, 'prices')).to.have.length(3);
+      expect(await first.forceRelease('prices')).to.have.length(3);
       await Promise.all(waiting.map(async (lease) => (await lease).release()));
     });
 

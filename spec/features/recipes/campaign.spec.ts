@@ -195,7 +195,7 @@ describe('A campaign', () => {
     await locks.create(config()).mutex('leader').acquire({ ttl: LONG });
     const lock = locks.create({ ...config(), options: { retries: 0 } });
     const ended = campaign(lock.mutex('leader'), () => {});
-    await until(async () => (await lock.inspect(null, 'leader')).waiters.length === 1, 'the masters list the waiter');
+    await until(async () => (await lock.inspect('leader')).waiters.length === 1, 'the masters list the waiter');
     await lock.close(null);
 
     expect(await ended).to.equal(undefined);

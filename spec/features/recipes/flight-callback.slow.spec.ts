@@ -22,7 +22,7 @@ describe('A flight', () => {
       options: { ...GENEROUS_TIMEOUTS, ttl: 2 * LONG, restart_guard: 2 * LONG },
     });
   const untilQueued = (lock: RedisLock, key: string, count = 1): Promise<void> =>
-    until(async () => (await lock.inspect(null, `${key}/flight`)).waiters.length >= count, 'the hosts are waiting');
+    until(async () => (await lock.inspect(`${key}/flight`)).waiters.length >= count, 'the hosts are waiting');
 
   for (const hasSignal of [false, true]) {
     const options = (): SingleFlightOptions => ({ signal: hasSignal ? new AbortController().signal : null });
@@ -147,7 +147,7 @@ describe('A flight', () => {
         const flight = singleFlight(host(), { maxHold: cause === 'maxHold' ? 2_000 : null });
         let takeovers = 0;
         const { first, waiting, end } = await startCallers(flight, () => `takeover ${(takeovers += 1)}`);
-        if (cause !== 'maxHold') await host().forceRelease(null, 'key/flight');
+        if (cause !== 'maxHold') await host().forceRelease('key/flight');
 
         expect(await promptly(waiting, 'the callers have a value')).to.deep.equal(new Array(5).fill('takeover 1'));
         end();
@@ -160,7 +160,7 @@ describe('A flight', () => {
       const takeOver = (): Promise<string> => (takingOver.open(), endOfTakeover.passed.then(() => 'second'));
       const flight = singleFlight(host());
       const { first, waiting, end } = await startCallers(flight, takeOver);
-      await host().forceRelease(null, 'key/flight');
+      await host().forceRelease('key/flight');
       await promptly(takingOver.passed, 'a caller has taken over');
       const newcomer = load(flight, 'key', () => 'third');
       end();
@@ -202,7 +202,7 @@ describe('A flight', () => {
       const compute = async (): Promise<null> => {
         // The other hosts need time to queue, however busy the machine is. The last ones have nobody left to wait for.
         await until(async () => {
-          const { waiters } = await (hosts[0] as RedisLock).inspect(null, 'key/flight');
+          const { waiters } = await (hosts[0] as RedisLock).inspect('key/flight');
           return computations >= 40 || waiters.length >= hosts.length - 1;
         }, 'the other hosts are waiting');
         computations += 1;

@@ -5,7 +5,7 @@ import {
   ConflictException,
   InvalidStateException,
 } from 'pip-services4-commons-node';
-import { oncePer, type Lease, type Locker } from '../../../lib';
+import { oncePer, type Lease, type Lease, type Locker } from '../../../lib';
 import { remainingPeriodMs } from '../../../lib/recipes/RunMarker';
 import { until } from '../../support/until';
 import { addressesOf, existsOnAll, existsOnNone, thrownBy, useLocks, useMasters, valuesOn } from '../../support/locks';
@@ -107,7 +107,8 @@ describe('A job that runs once per period', () => {
     let end: (error?: Error) => void = () => {};
     let onStart = (): void => {};
     const started = new Promise<void>((resolve) => (onStart = resolve));
-    const callback = (): Promise<number> => {
+    const callback = ({ signal }: Lease): Promise<number> => {
+      signal.addEventListener('abort', () => end(signal.reason as Error));
       onStart();
       return new Promise((resolve, reject) => (end = (error) => (error === undefined ? resolve(1) : reject(error))));
     };
@@ -203,7 +204,7 @@ describe('A job that runs once per period', () => {
     it('is run by the next host after a forced release of its lock', async () => {
       const { lock, result, end } = await startJob(retry);
       const next = oncePer(host(), PERIOD_MS, job, retry);
-      await lock.forceRelease(null, 'job');
+      await lock.forceRelease('job');
 
       expect(await next).to.equal(42);
       end();
@@ -217,7 +218,7 @@ describe('A job that runs once per period', () => {
         options: { retries: 0 },
       });
       const next = oncePer(impatient.mutex('job'), PERIOD_MS, job, retry);
-      await until(async () => (await lock.inspect(null, 'job')).waiters.length === 1, 'the masters list the waiter');
+      await until(async () => (await lock.inspect('job')).waiters.length === 1, 'the masters list the waiter');
       end(new Error('application error'));
 
       expect(await Promise.all([result.catch(() => 'failed'), next])).to.eql(['failed', 42]);

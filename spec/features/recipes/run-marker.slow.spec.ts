@@ -97,11 +97,7 @@ describe('The run marker of a job', () => {
         const held = await lock.mutex('job').acquire({ autoRenew: true });
         const flags = ['--skip', '--timeout', '4s', '--once-per', '2s', ...(retry ? ['--retry'] : [])];
         const { child, ended } = start(['run', 'job', ...flags, '--', 'echo', 'ran']);
-        await until(
-          async () => (await lock.inspect(null, 'job')).waiters.length > 0,
-          'the command is waiting',
-          PATIENT_MS,
-        );
+        await until(async () => (await lock.inspect('job')).waiters.length > 0, 'the command is waiting', PATIENT_MS);
         child.kill('SIGSTOP');
         await held.release();
         await sleep(4_000);

@@ -33,7 +33,7 @@ describe('singleFlight', () => {
   const masters = useMasters(3);
   const host = locks.creator(masters);
   const untilWaiting = (lock: RedisLock): Promise<unknown> =>
-    until(async () => (await lock.inspect(null, 'key/flight')).waiters.length > 0, 'a host is waiting');
+    until(async () => (await lock.inspect('key/flight')).waiters.length > 0, 'a host is waiting');
   const errorOf = (promise: Promise<unknown>): Promise<unknown> => promise.catch((error: unknown) => error);
   let cache: Cache;
   beforeEach(() => {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { oncePer, type Locker, type RedisLock } from '../../../lib';
+import { oncePer, type Lease, type Locker, type RedisLock } from '../../../lib';
 import { codeOf } from '../../support/codeOf';
 import { collectWarnings, existsOnAll, useLocks, useMasters } from '../../support/locks';
 import { until } from '../../support/until';
@@ -31,7 +31,7 @@ describe('A job whose period has been shortened', () => {
         expect(await oncePer(lockerOf(lock), MINUTE_MS, job, { retry })).to.equal(null);
         expect(warnings).to.have.lengthOf(1);
         expect(warnings[0]).to.include('"digest"').and.include('720 minutes').and.include(`"${MARKER}"`);
-        await lock.forceRelease(null, MARKER);
+        await lock.forceRelease(MARKER);
         expect(await oncePer(lockerOf(lock), MINUTE_MS, job, { retry })).to.equal('ran');
       });
     }
@@ -92,7 +92,7 @@ describe('A job with retry whose success cannot be recorded', () => {
   const warnings: string[] = [];
   const open = useLocks().opener(masters, {}, () => collectWarnings(warnings));
   const reports = (): string[] => warnings.filter((text) => text.includes('run marker could not be written'));
-  const run = (mutex: Locker, work: () => unknown): Promise<unknown> =>
+  const run = (mutex: Locker, work: (lease: Lease) => unknown): Promise<unknown> =>
     codeOf(oncePer(mutex, DAY_MS, work, { retry: true }));
   beforeEach(() => warnings.splice(0));
 
@@ -112,10 +112,18 @@ describe('A job with retry whose success cannot be recorded', () => {
     expect(reports()[0]).to.match(/"messages\/\d"/);
   });
 
-  it('does not warn if close has cut it off, which the call reports itself', async () => {
+  it('does not warn if it has heard of a close, which the call reports itself', async () => {
+    const lock = await open();
+    const work = ({ signal }: Lease): Promise<unknown> => lock.close(null).then(() => signal.aborted);
+
+    expect(await run(lock.mutex('job'), work)).to.equal('CLOSED');
+    expect(reports()).to.eql([]);
+  });
+
+  it('returns its result, and warns, if it outlasts a close without using its signal', async () => {
     const lock = await open();
 
-    expect(await run(lock.mutex('job'), () => lock.close(null))).to.equal('CLOSED');
-    expect(reports()).to.eql([]);
+    expect(await run(lock.mutex('job'), () => lock.close(null).then(() => 'done'))).to.equal('done');
+    expect(reports()).to.have.lengthOf(1);
   });
 });

@@ -1,6 +1,7 @@
 /** The rollouts with which docs/locks.md changes a pool of resources. */
 import { expect } from 'chai';
 import type { Lease } from '../../../lib';
+import { closeAndRelease } from '../../support/closeAndRelease';
 import { LONG, useLocks, useMasters } from '../../support/locks';
 import { until } from '../../support/until';
 import { NO_POLLING } from '../../support/waiting';
@@ -32,7 +33,7 @@ describe('Changing a pool', () => {
       const account = accountOf(otherAccounts, taken);
       if (account === undefined) faults.push(`no account for permit ${taken.permit}`);
       else if (leases.some((held) => accountOf(accounts, held) === account)) faults.push(`two use ${account}`);
-      await other.close();
+      await closeAndRelease(other);
       leases.push(await pool.acquire());
     }
     return faults;

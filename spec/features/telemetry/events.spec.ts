@@ -116,7 +116,7 @@ describe('The events of a lock, from a healthy run to the loss of the quorum', f
     await lease.release();
     await holder.acquireLock(null, 'forced', LONG);
     await lock.acquireLock(null, 'forced', LONG, 0).catch(() => {});
-    await lock.forceRelease(null, 'forced');
+    await lock.forceRelease('forced');
     await loseLocks(lock);
     await rejectWrites(lock);
     await causeOutages(lock);

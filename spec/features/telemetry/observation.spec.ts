@@ -141,8 +141,10 @@ describe('The loggers, counters and tracers of a lock', () => {
     await lock.acquireLock('123', 'held', LONG);
     await Promise.all(masters.map((master) => master.kill()));
     const acquire = await thrownBy(lock.tryAcquireLock('123', 'key', LONG), ConnectionException, 'NO_QUORUM');
-    const release = await thrownBy(lock.releaseLock('123', 'held'), ConnectionException, 'NO_QUORUM');
+    await lock.releaseLock('123', 'held');
+    const release = logger.of('error')[1]?.[2];
 
+    expect(release).to.be.instanceOf(ConnectionException).with.property('code', 'NO_QUORUM');
     expect(tracer.of('failure').map((call) => call.slice(1, 5))).to.deep.equal([
       ['123', 'redlock', 'acquire', acquire],
       ['123', 'redlock', 'release', release],

@@ -241,11 +241,13 @@ describe('The OpenTelemetry spans', () => {
     expect(warnings.filter((warning) => /\bkey\b/.test(warning))).to.eql([]);
   });
 
-  it('end at close', async () => {
-    await lock.mutex('key').acquire();
+  it('end at close, whether or not the holder listens to its signal', async () => {
+    await lock.acquireLock(null, 'plain', LONG);
+    await lock.mutex('unwatched').acquire();
+    (await lock.mutex('watched').acquire()).signal.addEventListener('abort', () => {});
     await lock.close();
 
-    expect(endings(HOLD)).to.eql(['closed']);
+    expect(endings(HOLD)).to.eql(['closed', 'closed', 'closed']);
   });
 
   it('do not exist for renewals, whose commands belong to no trace', async () => {

@@ -2,7 +2,16 @@ import { expect } from 'chai';
 import { InvalidStateException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../../lib';
 import { until } from '../../support/until';
-import { LONG, setForeignLock, existsOnNone, thrownBy, useLocks, useMasters, valuesOn } from '../../support/locks';
+import {
+  LONG,
+  setForeignLock,
+  existsOnAll,
+  existsOnNone,
+  thrownBy,
+  useLocks,
+  useMasters,
+  valuesOn,
+} from '../../support/locks';
 import { acquireEverywhere, inBackground, channelsOn, NO_POLLING, promptly, untilWaiting } from '../../support/waiting';
 
 const COUNT = 100;
@@ -42,13 +51,13 @@ describe('Callers that wait for a lock', () => {
     expect(await valuesOn(masters, 'key')).to.eql(['theirs', 'theirs', 'theirs']);
   });
 
-  it('get CLOSED when the lock closes while another caller holds the key, which is released', async () => {
+  it('get CLOSED when the lock closes while another caller holds the key, which stays held', async () => {
     await acquireEverywhere(lock, masters);
     const calls = inBackground(closedCalls(COUNT));
     await promptly(lock.close('123'), 'the instance is closed');
 
     await calls;
-    await until(() => existsOnNone(masters, 'key'), 'no master has the lock');
+    expect(await existsOnAll(masters, 'key')).to.equal(true);
   });
 
   it('get CLOSED when the lock closes during an attempt, and the key is released', async () => {

@@ -33,7 +33,7 @@ describe('outage_timeout, if Redis has been down since the process started', () 
       await giveUp(request(lock));
 
       const { read } = lock.readWriteLock('price', { timeout: LONG });
-      const calls = [request(lock), read.acquire(), lock.semaphore('s', 2).tryAcquire(), lock.inspect(null, 'price')];
+      const calls = [request(lock), read.acquire(), lock.semaphore('s', 2).tryAcquire(), lock.inspect('price')];
       await Promise.all(calls.map(giveUp));
       expect(lock[LIFECYCLE].kind).to.equal('opening');
 

@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { createSandbox } from 'sinon';
 import type { RedisLock } from '../../../lib';
 import { Rounds } from '../../../lib/quorum/Rounds';
+import { closeAndRelease } from '../../support/closeAndRelease';
 import { addressesOf, existsOnAll, LONG, useLocks, useMasters, useProxies } from '../../support/locks';
 import { acquireEverywhere, inBackground, NO_POLLING, promptly, untilWaiting } from '../../support/waiting';
 import { until } from '../../support/until';
@@ -22,7 +23,7 @@ describe('A caller that finds a key free while another caller has been waiting f
     await acquireEverywhere(holder, masters, 'before');
     const waiting = inBackground(lock.acquireLease(null, 'before', LONG, { timeout: LONG }));
     await untilWaiting(masters, 'before');
-    await holder.close(null);
+    await closeAndRelease(holder);
     await (await waiting).release();
     return lock;
   };

@@ -18,7 +18,7 @@ for (const size of [1, 3]) {
       const lock = await open();
 
       await takeFromYoungerList(lock, await open(), masters, async () => {
-        expect((await lock.list(null, '*')).map(({ key }) => key)).to.deep.equal(['crossed:a']);
+        expect((await lock.list({ pattern: '*' })).map(({ key }) => key)).to.deep.equal(['crossed:a']);
       });
     });
 

@@ -28,7 +28,7 @@ describe('The ticket of a waiter', () => {
     wanted = held,
   ): Promise<void> {
     await holder.acquireLease(null, 'key', LONG, held);
-    await until(async () => (await holder.inspect(null, 'key')).holders[0]?.masters.length === 3, 'all have the lock');
+    await until(async () => (await holder.inspect('key')).holders[0]?.masters.length === 3, 'all have the lock');
     void inBackground(waiter.acquireLease(null, keys, LONG, { timeout: LONG, ...wanted }));
   }
   const readScores = (): Promise<readonly number[]> =>

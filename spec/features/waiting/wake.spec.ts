@@ -55,12 +55,12 @@ for (const size of [1, 3, 5]) {
       await promptly(acquired, 'the waiter has the lock');
     });
 
-    it('acquires it when the other instance closes', async () => {
+    it('acquires it when the holder releases it while its instance closes', async () => {
       const waiter = await open();
       await acquireEverywhere(holder, masters);
       const acquired = inBackground(waiter.acquireLock('123', 'key', LONG, LONG));
       await untilWaiting(masters, 'key');
-      await holder.close('123');
+      await Promise.all([holder.close('123'), holder.releaseLock('123', 'key')]);
 
       await promptly(acquired, 'the waiter has the lock');
     });

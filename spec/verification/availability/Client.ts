@@ -65,7 +65,7 @@ export class Client {
   readonly redlock: Redlock;
 
   constructor(targets: readonly Target[], login: Login, overrides: RedisLockOptions) {
-    const options = { ...GENEROUS_TIMEOUTS, ttl: TTL_MS, restart_guard: TTL_MS, release_on_close: false, ...overrides };
+    const options = { ...GENEROUS_TIMEOUTS, ttl: TTL_MS, restart_guard: TTL_MS, ...overrides };
     this.lock = new RedisLock({ connections: targets.map(({ connection }) => ({ ...connection, ...login })), options });
     const clients = targets.map((target) => target.createClient(login).on('error', () => {}));
     this.redlock = new Redlock(clients, { retryCount: 0, options });
