@@ -33,7 +33,7 @@ describe('examples/fencing/postgres.ts on PostgreSQL', () => {
   async function twoHolders() {
     const [first, second] = await Promise.all([open(), open()]);
     const resumeFirst = await pauseAfterRead(first, 'first');
-    await second.forceRelease(null, 'reports/17');
+    await second.forceRelease('reports/17');
     return { resumeFirst, resumeSecond: await pauseAfterRead(second, 'second') };
   }
 

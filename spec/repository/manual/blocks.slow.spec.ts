@@ -84,6 +84,8 @@ function documentedOutput({ text }: Block): readonly string[] {
 function allowedErrors({ text }: Block): RegExp {
   // These examples connect to a dead server, or lose their lock on purpose.
   if (/\b(dead|maxHold)\b/.test(text)) return /^\(.*RedisLockWarning: .*\n.*\n$/;
+  // This one shows how to clean up after a test that has left a lock held.
+  if (text.includes('resetMemoryLocks')) return /^\(.*RedisLockWarning: close\(\) leaves the lock .*\n.*\n$/;
   // The Sentinel groups of this spec have no replicas, so they cannot have the setting that the library advises.
   if (text.includes('master_name')) return /^(?:\(.*(?:set min-replicas-to-write|--trace-warnings).*\n)*$/;
   return /^$/;

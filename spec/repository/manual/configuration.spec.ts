@@ -16,7 +16,6 @@ const OTHER_RANGES: Readonly<Record<string, string>> = {
   owner: 'up to 100 letters, digits and `. _ - /`',
   durable: 'true or false',
   notify: 'true or false',
-  release_on_close: 'true or false',
 };
 
 const keyOf = (row: Row): string => codeIn(row['Option'] ?? '')[0] ?? '';

@@ -38,7 +38,7 @@ export function outages({ locks, master, on, isIn, isFree }: FailureSetup): Fail
       await atOnce(noQuorum(other.tryAcquireLock(null, 'free', LONG)));
       expect(await msOf(() => noQuorum(other.acquireLock(null, 'free', LONG, 200)))).to.be.at.least(199);
       await isFree(2, 'free');
-      await noQuorum(holder.releaseLock(null, 'held'));
+      await holder.releaseLock(null, 'held');
       const connections = addressesOf([0, 1, 2].map(master));
       const config = { connections, options: { connect_timeout: 200 } };
       expect(await msOf(() => noQuorum(locks.open(config)))).to.be.at.least(199);
@@ -90,7 +90,7 @@ export function outages({ locks, master, on, isIn, isFree }: FailureSetup): Fail
       const lease = await renewed(lock);
       await master(0).kill();
       await noQuorum(lock.tryAcquireLock(null, 'key', LONG));
-      await noQuorum(lock.releaseLock(null, 'held'));
+      await lock.releaseLock(null, 'held');
       await isOver(lease);
       await master(0).start();
       // The timeout is far below `restart_guard`, so this succeeds only if the master recovers without a quarantine.
@@ -114,7 +114,7 @@ export function outages({ locks, master, on, isIn, isFree }: FailureSetup): Fail
       const lease = await renewed(lock);
       await Promise.all([master(0).kill(), master(1).kill()]);
       await noQuorum(lock.tryAcquireLock(null, 'key', LONG));
-      await noQuorum(lock.releaseLock(null, 'held'));
+      await lock.releaseLock(null, 'held');
       await isOver(lease);
       await master(0).start();
       await lock.acquireLock(null, 'key', LONG, 20_000);

@@ -40,7 +40,7 @@ export function restarts({ locks, master, on, isIn, isOnAll }: FailureSetup): Fa
       await noQuorum(other.tryAcquireLock(null, 'renewed', LONG));
     },
     '2 of 3 restarted empty, and the third down': async () => {
-      const previous = await on(3, { release_on_close: false });
+      const previous = await on(3);
       const lease = await previous.acquireLease(null, 'held', LONG);
       await previous.close(null);
       await Promise.all([master(0).restartEmpty(), master(1).restartEmpty(), master(2).kill()]);
@@ -64,7 +64,7 @@ export function restarts({ locks, master, on, isIn, isOnAll }: FailureSetup): Fa
       await lease.extend(LONG);
     },
     '3 of 3 restarted empty': async () => {
-      const previous = await on(3, { release_on_close: false });
+      const previous = await on(3);
       await previous.acquireLock(null, 'held', LONG);
       await previous.close(null);
       await Promise.all([0, 1, 2].map((index) => master(index).restartEmpty()));

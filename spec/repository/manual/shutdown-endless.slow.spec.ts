@@ -153,12 +153,12 @@ describe('Work that does not end by itself:', function () {
 
   itOfRow(
     'A lease for the life of the process',
-    'lasts until the deadline, unless cleanUp closes its own lock',
+    'lasts until the deadline, unless it is from a second lock, and cleanUp releases it',
     async () => {
       const start = build(`
       const second = newLock();
-      await (REMEDY ? second : lock).mutex(KEY).acquire({ autoRenew: true });
-      shutDownOnSignal(lock, { cleanUp: () => second.close() });`);
+      const lease = await (REMEDY ? second : lock).mutex(KEY).acquire({ autoRenew: true });
+      shutDownOnSignal(lock, { cleanUp: () => lease.release() });`);
       const [plain, remedied] = await Promise.all([start(SHORT_DEADLINE), start(WITH_REMEDY)]);
       await Promise.all([plain.signal(), remedied.signal()]);
 

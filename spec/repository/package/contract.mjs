@@ -190,8 +190,11 @@ async function main() {
   await step('restart empty', () => checkRecovery('contract/kept'));
   await step('close', async () => {
     await mine.acquireLock(null, 'contract/held', LONG_MS);
+    const lease = await mine.acquireLease(null, 'contract/stopped', LONG_MS);
+    lease.signal.addEventListener('abort', () => void lease.release());
     await mine.close(null);
-    assert.equal(await theirs.tryAcquireLock(null, 'contract/held', LONG_MS), true);
+    assert.equal(await theirs.tryAcquireLock(null, 'contract/held', LONG_MS), false);
+    await theirs.mutex('contract/stopped', { timeout: SOON_MS }).withLock(() => {});
     await theirs.close(null);
     assert.equal(mine.isOpen() || theirs.isOpen(), false);
   });

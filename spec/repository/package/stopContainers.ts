@@ -69,8 +69,6 @@ function blockWith(text: string): string {
   return block?.text ?? assert.fail(`${MANUAL.file} has no block with ${text}`);
 }
 
-const withoutSafeguard = (entry: string): string => entry.replace(/^ *release_on_close:.*$/m, '');
-
 /** Each class of the manual adds one thing to `ProcessContainer`, and an application needs both. */
 function containerClassOf(isClosedDirectly: boolean): string {
   const withDiscovery = blockWith('new MemoryDiscovery');
@@ -119,7 +117,7 @@ async function stopDuringJob(scenario: Scenario, key: string): Promise<Outcome> 
     const exit = await service.ended();
     rival.send(`try ${key} again`);
     const isFreeAfterExit = (await rival.printed(`try ${key} again: `)) === 'true';
-    const isWarned = new RegExp(`WARN.*"${key}".*release_on_close`).test(service.errors);
+    const isWarned = new RegExp(`WARN.*"${key}".*drain`).test(service.errors);
     return { hadTwoHolders, release, isFreeAfterExit, isWarned, exit };
   } finally {
     for (const container of [service, rival]) container.kill('SIGKILL');
@@ -150,17 +148,12 @@ async function checkDirectClose(entry: string, masters: readonly RedisServer[]):
     console.log(`a container that is closed directly, with the lock listed ${order}`);
     assert.deepEqual(await stopDuringJob({ ...scenario, isLockFirst }, `direct/${order}`), {
       hadTwoHolders: false,
-      release: isLockFirst ? 'NOT_OPENED' : 'done',
+      release: 'done',
       isFreeAfterExit: !isLockFirst,
-      isWarned: false,
+      isWarned: isLockFirst,
       exit: 0,
     });
   }
-
-  // This also shows that the other scenarios would notice a second holder.
-  console.log('without release_on_close, it frees the lock with a warning');
-  const outcome = await stopDuringJob({ ...scenario, entry: withoutSafeguard(entry), isLockFirst: true }, 'default');
-  assert.deepEqual(outcome, { ...outcome, hadTwoHolders: true, isWarned: true });
 }
 
 async function checkRequests(entry: string, masters: readonly RedisServer[]): Promise<void> {
@@ -249,8 +242,8 @@ async function checkContainers(): Promise<void> {
     async (masters) => {
       await checkEntry('listed connections', blockWith('connections:'), masters);
       await checkDirectClose(blockWith('connections:'), masters);
-      await checkRequests(withoutSafeguard(blockWith('connections:')), masters);
-      await checkStuckJob(withoutSafeguard(blockWith('connections:')), masters);
+      await checkRequests(blockWith('connections:'), masters);
+      await checkStuckJob(blockWith('connections:'), masters);
     },
   );
   await withMasters((index) => ['--requirepass', awkwardPassword(index)], checkEnvironment);
