@@ -49,7 +49,7 @@ export function formatLockInfo(info: LockInfo, quorum: number): string {
     ? 'may be held, but too few masters can confirm it'
     : 'exists on too few masters to count as held';
   const heading = `The lock ${name} ${holdersWithQuorum(holders, quorum).length > 0 ? 'is held' : doubt}:`;
-  const nobody = isHeld || unanswered.length > 0 ? 'No master that responded has' : 'Nobody holds';
+  const nobody = unanswered.length > 0 ? 'No master that responded has' : 'Nobody holds';
   return [
     // A lock that seems to be free is often held under the application's key prefix, which `list` would reveal.
     holders.length > 0 ? heading : `${nobody} the lock ${name}. To see all locks: redlock list "*"`,
