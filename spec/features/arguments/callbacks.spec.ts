@@ -2,8 +2,10 @@ import { trace } from '@opentelemetry/api';
 import type { ReadableSpan } from '@opentelemetry/sdk-trace-base';
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
+import { ConfigException } from 'pip-services4-commons-node';
+import { spy } from 'sinon';
 import { campaign, oncePer, type RedisLock, Redlock, singleFlight } from '../../../lib';
-import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../../support/locks';
+import { addressesOf, GENEROUS_TIMEOUTS, LONG, thrownBy, useLocks, useMasters } from '../../support/locks';
 import { useSdk } from '../telemetry/sdk';
 
 type Callback = () => Promise<never>;
@@ -11,12 +13,10 @@ type Callback = () => Promise<never>;
 describe('The callback of', () => {
   const locks = useLocks();
   const masters = useMasters(1);
-  const warnings: string[] = [];
-  const options = { ...GENEROUS_TIMEOUTS, logger: { warn: (text: string) => void warnings.push(text) } };
+  const options = { ...GENEROUS_TIMEOUTS, logger: { warn(): void {} } };
   let lock: RedisLock;
   let redlock: Redlock;
   beforeEach(async () => {
-    warnings.length = 0;
     lock = await locks.opener(masters)(options);
     redlock = new Redlock(
       addressesOf(masters).map((address) => new Redis(address)),
@@ -46,7 +46,7 @@ describe('The callback of', () => {
     ['a write lock', true, (key, work) => lock.readWriteLock(key).write.withLock(work)],
     ['a read lock', true, (key, work) => lock.readWriteLock(key).read.withLock(work)],
     ['a semaphore', false, (key, work) => lock.semaphore(key, 2).withLock(work)],
-    ['RedisLock.withLock', false, (key, work) => lock.withLock(null, key, LONG, work)],
+    ['RedisLock.withLock', true, (key, work) => lock.withLock(null, key, LONG, work)],
     ['oncePer', true, (key, work) => oncePer(lock.mutex(key), LONG, work)],
     ['campaign', true, leadOnce],
     ['a flight', false, (key, compute) => singleFlight(lock)(key, { get: () => null, compute })],
@@ -70,14 +70,18 @@ describe('The callback of', () => {
   }
 
   for (const [name, isReentrant, run] of entries) {
-    for (const [kind, callback, count] of [
-      ['a generator function', function* () {}, 1],
-      ['an async generator function', async function* () {}, 1],
-      ['an async function', async () => 1, 0],
-    ] as const) {
-      it(`${name} causes ${count === 0 ? 'no' : 'one'} warning if it is ${kind}`, async () => {
-        for (const key of ['a', 'b']) await run(key, callback as unknown as Callback);
-        expect(warnings.filter((text) => text.includes('generator'))).to.have.length(count);
+    for (const [kind, callback] of Object.entries<unknown>({
+      'a generator function': function* () {},
+      'an async generator function': async function* () {},
+      'a bound generator function': function* () {}.bind(null),
+    })) {
+      it(`${name} is refused if it is ${kind}, and a corrected call runs`, async () => {
+        const { message } = await thrownBy(run('key', callback as Callback), ConfigException, 'BAD_OPTION');
+        expect(message).to.include('generator');
+
+        const corrected = spy(async () => 1);
+        await run('key', corrected as unknown as Callback);
+        expect(corrected.callCount).to.equal(1);
       });
     }
 

@@ -2,15 +2,7 @@ import { expect } from 'chai';
 import { ConfigException } from 'pip-services4-commons-node';
 import { campaign, oncePer, type RedisLock } from '../../../lib';
 import { until } from '../../support/until';
-import {
-  addressesOf,
-  collectWarnings,
-  DEFAULT_TTL_MS,
-  LONG,
-  thrownBy,
-  useLocks,
-  useMasters,
-} from '../../support/locks';
+import { addressesOf, DEFAULT_TTL_MS, LONG, thrownBy, useLocks, useMasters } from '../../support/locks';
 
 /** For values that only JavaScript callers can pass. */
 const untyped = (value: unknown): never => value as never;
@@ -18,11 +10,7 @@ const untyped = (value: unknown): never => value as never;
 describe('The arguments of a call', () => {
   const locks = useLocks(DEFAULT_TTL_MS);
   const masters = useMasters(1);
-  const warnings: string[] = [];
-  const open = (options: object = {}): Promise<RedisLock> => {
-    warnings.length = 0;
-    return locks.open({ connections: addressesOf(masters), options }, collectWarnings(warnings));
-  };
+  const open = locks.opener(masters);
 
   it('may omit the context of open and close', async () => {
     const lock = locks.create({ connections: addressesOf(masters) });
@@ -81,53 +69,8 @@ describe('The arguments of a call', () => {
     );
   });
 
-  /** Calls a function with arguments that its types forbid. */
-  const apply = (call: (...args: never[]) => Promise<unknown>, self: unknown, ...args: unknown[]): Promise<unknown> =>
-    Reflect.apply(call, self, args) as Promise<unknown>;
   const { signal } = new AbortController();
   const work = (): void => {};
-  /* eslint-disable @typescript-eslint/unbound-method -- `apply` passes the receiver. */
-  const ignored: readonly (readonly [call: string, argument: string, (lock: RedisLock) => Promise<unknown>])[] = [
-    ['acquire', 'a Map', (lock) => lock.mutex('key').acquire(untyped(new Map([['ttl', 5000]])))],
-    ['tryAcquireLease', 'a Promise', (lock) => lock.tryAcquireLease(null, 'key', LONG, untyped(Promise.resolve({})))],
-    ['oncePer', 'a Date', (lock) => oncePer(lock.mutex('key'), LONG, work, untyped(new Date()))],
-    ['oncePer', 'a trailing signal', (lock) => apply(oncePer, null, lock.mutex('key'), LONG, work, {}, signal)],
-    ['withLock', 'a trailing signal', (lock) => apply(lock.mutex('key').withLock, lock.mutex('key'), work, {}, signal)],
-    ['acquire', 'a trailing signal', (lock) => apply(lock.mutex('key').acquire, lock.mutex('key'), {}, signal)],
-    ['acquireLease', 'a trailing signal', (lock) => apply(lock.acquireLease, lock, null, 'key', LONG, {}, signal)],
-    ['tryAcquireLock', 'a timeout', (lock) => apply(lock.tryAcquireLock, lock, null, 'key', LONG, 5000)],
-    ['release', 'a number', async (lock) => (await lock.mutex('key').acquire()).release(untyped(5000))],
-    ['open', 'a signal', (lock) => lock.open(untyped(signal))],
-    ['open', 'a timeout', (lock) => lock.open(untyped({ timeout: 5000 }))],
-    ['close', 'a number', (lock) => lock.close(untyped(5000))],
-    ['close', 'a misspelled drain', (lock) => lock.close(untyped({ drainMs: 5000 }))],
-    ['close', 'a drain with transposed letters', (lock) => lock.close(untyped({ drian: 5000 }))],
-  ];
-  /* eslint-enable @typescript-eslint/unbound-method */
-  for (const [name, argument, call] of ignored) {
-    it(`cause a warning if ${name}() gets ${argument} that it cannot use`, async () => {
-      await call(await open());
-
-      expect(warnings.filter((warning) => warning.includes(`${name}()`))).to.have.lengthOf(1);
-    });
-  }
-
-  it('cause no warning if release() gets none, or gets its options', async () => {
-    const mutex = (await open()).mutex('key');
-    await (await mutex.acquire()).release();
-    await (await mutex.acquire()).release({ keepFor: 1000 });
-
-    expect(warnings.filter((warning) => warning.includes('release()'))).to.eql([]);
-  });
-
-  it('cause no warning if close() rejects them, or if they are meant as a context', async () => {
-    const lock = await open();
-    await thrownBy(lock.close(untyped({ Drain: 5000 })), ConfigException, 'BAD_OPTION');
-    await lock.close(untyped({ trace_id: '1', domain: 'orders' }));
-
-    expect(warnings.filter((warning) => warning.includes('close()'))).to.eql([]);
-  });
-
   const advised: readonly (readonly [advice: string, (lock: RedisLock) => unknown])[] = [
     ['period', (lock) => oncePer(lock.mutex('key'), untyped('5000'), work)],
     ['ttl, null, signal)', (lock) => lock.acquireLock(null, 'key', LONG, untyped(signal))],

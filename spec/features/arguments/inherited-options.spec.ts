@@ -1,8 +1,9 @@
 import { expect } from 'chai';
+import { ConfigException } from 'pip-services4-commons-node';
 import { spy } from 'sinon';
 import type { Lease, RedisLock } from '../../../lib';
 import { STOP_FIRST } from '../../../lib/contract/remedies';
-import { addressesOf, collectWarnings, LONG, useLocks, useMasters } from '../../support/locks';
+import { addressesOf, LONG, thrownBy, useLocks, useMasters } from '../../support/locks';
 
 /** An object with a field of its own. Without one, all of its getters would be applied. */
 const withGetter = (name: string, get: () => unknown): object =>
@@ -11,13 +12,13 @@ const withGetter = (name: string, get: () => unknown): object =>
 describe('An option of a call that is a getter of a class with a field', () => {
   const locks = useLocks();
   const masters = useMasters(1);
-  let warnings: string[];
   let lock: RedisLock;
   beforeEach(async () => {
-    warnings = [];
-    lock = await locks.open({ connections: addressesOf(masters) }, collectWarnings(warnings));
+    lock = await locks.open({ connections: addressesOf(masters) });
   });
-  const naming = (name: string): readonly string[] => warnings.filter((line) => line.includes(`option ${name}`));
+  async function refusalOf(call: () => unknown): Promise<string> {
+    return (await thrownBy(Promise.resolve().then(call), ConfigException, 'BAD_OPTION')).message;
+  }
   const work = (lease: Lease): Lease => lease;
 
   const calls: readonly [title: string, isApplied: boolean, call: (options: object) => Promise<Lease | null>][] = [
@@ -35,42 +36,39 @@ describe('An option of a call that is a getter of a class with a field', () => {
     ['acquireLease', true, (options) => lock.acquireLease(null, 'key', LONG, options)],
   ];
   for (const [title, isApplied, call] of calls) {
-    it(`is ${isApplied ? 'applied without' : 'ignored with'} a warning by ${title}`, async () => {
-      const lease = await call(withGetter('fencing', () => true));
+    it(`is ${isApplied ? 'applied' : 'refused'} by ${title}`, async () => {
+      const options = withGetter('fencing', () => true);
 
-      expect(lease?.fencingToken).to.be.a(isApplied ? 'number' : 'null');
-      expect(naming('fencing')).to.have.lengthOf(isApplied ? 0 : 1);
-      expect(naming('ttl')).to.eql([]);
+      if (isApplied) expect((await call(options))?.fencingToken).to.be.a('number');
+      else expect(await refusalOf(() => call(options))).to.include('option fencing');
     });
   }
 
-  it('causes no warning if it is read before the options are copied', async () => {
+  it('is applied if it is read before the options are copied', async () => {
     const [reentrant, renewed] = ['reentrant', 'autoRenew'].map((name) => withGetter(name, () => true));
     const mutex = lock.mutex('key', reentrant);
-    await mutex.withLock(() => mutex.withLock(work));
-    await lock.withLock(null, 'other', LONG, renewed ?? null, work);
 
-    expect([...naming('reentrant'), ...naming('autoRenew')]).to.eql([]);
+    expect(await mutex.withLock(() => mutex.withLock(() => 'nested'))).to.equal('nested');
+    expect(await lock.withLock(null, 'other', LONG, renewed ?? null, () => 'renewed')).to.equal('renewed');
   });
 
   it('is not confused with an inherited option that has no value', () => {
-    lock.mutex('key', Object.assign(Object.create({ signal: undefined, maxHold: null }) as object, { ttl: LONG }));
+    const options = Object.assign(Object.create({ signal: undefined, maxHold: null }) as object, { ttl: LONG });
 
-    expect([...naming('signal'), ...naming('maxHold')]).to.eql([]);
+    expect(() => lock.mutex('key', options)).not.to.throw();
   });
 
-  it('is read only to be validated, and not again for the warning', () => {
+  it('is read only to be validated, and not again for the error', async () => {
     const get = spy(() => LONG);
-    lock.mutex('key', withGetter('ttl', get));
+    const message = await refusalOf(() => lock.mutex('key', withGetter('ttl', get)));
 
-    expect([naming('ttl').length, get.callCount]).to.eql([1, 1]);
-    expect(naming('ttl').join()).not.to.include(STOP_FIRST);
+    expect(get.callCount).to.equal(1);
+    expect(message).to.include('option ttl').and.not.include(STOP_FIRST);
   });
 
   it('is not called safe to apply if that would turn a mutex into a semaphore', async () => {
     const options = withGetter('places', () => 2);
-    await lock.tryAcquireLease(null, 'key', LONG, options);
 
-    expect(naming('places').join()).to.include(STOP_FIRST);
+    expect(await refusalOf(() => lock.tryAcquireLease(null, 'key', LONG, options))).to.include(STOP_FIRST);
   });
 });

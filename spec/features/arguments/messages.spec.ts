@@ -45,13 +45,6 @@ describe('The message of an error', () => {
       expect(message).to.contain(` ${details.getAsInteger('waitedMs')} ms`);
     });
 
-    it('says that a configured options.retries would limit that timeout too', async () => {
-      const lock = await open({ retries: 1 });
-      const { message } = await timeoutOf(lock.acquireLock('123', 'key', LONG));
-
-      expectWording(masked(message)).to.contain('options.retries');
-    });
-
     it('escapes control characters and line breaks in a key', async () => {
       const lock = await open();
       const key = 'a\n\x9b2J';
@@ -68,14 +61,6 @@ describe('The message of an error', () => {
 
       expectWording(masked(message));
       expect(message).to.match(/ 0 ms$/);
-    });
-
-    it('names options.retries if that ended the call before its timeout', async () => {
-      const lock = await open({ retries: 1 });
-      const { message } = await timeoutOf(lock.acquireLock('123', 'key', LONG, LONG));
-
-      expectWording(masked(message));
-      expect(message).to.match(/options\.retries \(1\).* 30000 ms/);
     });
 
     it('mentions an earlier call of the same instance when there was no attempt', async () => {

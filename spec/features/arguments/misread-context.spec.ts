@@ -2,12 +2,11 @@ import { inspect } from 'node:util';
 import { expect } from 'chai';
 import { BadRequestException } from 'pip-services4-commons-node';
 import { Context } from '../../../lib';
-import { collectWarnings, thrownBy, useLocks, useMasters } from '../../support/locks';
+import { thrownBy, useLocks, useMasters } from '../../support/locks';
 
 describe('An argument in place of the context', () => {
   const locks = useLocks();
-  let warnings: string[];
-  const open = locks.opener(useMasters(1), {}, () => collectWarnings((warnings = [])));
+  const open = locks.opener(useMasters(1));
 
   for (const [name, argumentsFor] of Object.entries<(text: string) => unknown[]>({
     alone: (text) => [text],
@@ -41,24 +40,38 @@ describe('An argument in place of the context', () => {
     expect(error.trace_id).to.equal('refresh-token');
   });
 
-  for (const [args, count] of [
-    [[{ match: 'a/*' }], 1],
-    [[{ prefix: 'a/' }, undefined], 1],
-    [[/^a/], 1],
-    [[['a/*']], 1],
-    [['trace-1'], 0],
-    [[{ trace_id: 'trace-1' }], 0],
-    [[Context.fromTraceId('trace-1')], 0],
-    [[{ user: 'a' }, '*'], 0],
-    [[{ pattern: '*' }], 0],
-    [[], 0],
-  ] as const) {
-    it(`of list causes ${count === 0 ? 'no' : 'one'} warning for ${inspect(args)}`, async () => {
-      const lock = await open();
-      await lock.mutex('b').acquire();
-      for (let call = 0; call < 2; call += 1) expect(await lock.list(...(args as unknown as []))).to.have.length(1);
+  for (const args of [
+    ['a'],
+    ['a/*'],
+    [{ match: 'a/*' }],
+    [{ pattern: 'a/*', limit: 1 }],
+    [/^a/],
+    [['a/*']],
+    [Context.fromTraceId('trace-1')],
+    [null, 'a/*'],
+    [{ pattern: 'a/*' }, 'trace-1'],
+  ]) {
+    it(`of list is refused, instead of listing every lock: ${inspect(args)}`, async () => {
+      const { message } = await thrownBy((await open()).list(...(args as [])), BadRequestException, 'BAD_KEY');
 
-      expect(warnings.filter((text) => text.includes('list({ pattern })'))).to.have.length(count);
+      expect(message).to.include('list({ pattern })');
+    });
+  }
+
+  for (const method of ['inspect', 'forceRelease'] as const) {
+    it(`of ${method} is refused, as is any second argument, and no lock is released`, async () => {
+      const lock = await open();
+      for (const key of ['orders/17', 'stuck']) await lock.mutex(key).acquire();
+
+      for (const args of [
+        ['orders/17', 'stuck'],
+        [null, 'stuck'],
+        ['orders/17', undefined],
+      ]) {
+        const { message } = await thrownBy(lock[method](...(args as [string])), BadRequestException, 'BAD_KEY');
+        expect(message).to.include(`${method}(key)`);
+      }
+      expect(await lock.list()).to.have.length(2);
     });
   }
 });

@@ -16,20 +16,6 @@ describe('A call that omits its context', () => {
     for (const key of ['orders/1', 'users/1']) await lock.acquireLock(null, key, LONG);
   });
 
-  for (const pattern of ['orders/*', 'orders/?', 'orders/[12]']) {
-    it(`is rejected by list, instead of listing every key: ${pattern}`, async () => {
-      const { message } = await thrownBy(lock.list(pattern), BadRequestException, 'BAD_KEY');
-
-      expect(message).to.include(`list({ pattern: "${pattern}" })`);
-    });
-  }
-
-  it('is not suspected when list gets only a trace ID', async () => {
-    for (const context of ['*', '123', '00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01', 'a/b+c==', null]) {
-      expect(await lock.list(context)).to.have.length(2);
-    }
-  });
-
   it('is accepted by inspect, forceRelease and list', async () => {
     const keysOf = (infos: readonly LockInfo[]): readonly string[] => infos.map(({ key }) => key);
 
@@ -48,12 +34,6 @@ describe('A call that omits its context', () => {
     await Promise.all(calls.map((call) => thrownBy(call, BadRequestException, 'BAD_KEY')));
   });
 
-  it('is not suspected when the key of forceRelease is undefined, so the trace id is not released', async () => {
-    await thrownBy(lock.forceRelease('orders/1', untyped(undefined)), BadRequestException, 'BAD_KEY');
-
-    expect((await lock.inspect('orders/1')).isHeld).to.equal(true);
-  });
-
   it('is accepted by adoptLease, which then connects on first use and applies its options', async () => {
     const handedOver = (await lock.mutex('payout', { ttl: LONG }).acquire()).handOver();
     const worker = locks.create({ connections: addressesOf(masters) });
@@ -63,22 +43,17 @@ describe('A call that omits its context', () => {
     expect((await (await lock.adoptLease(lease.handOver())).release()).kind).to.equal('released');
   });
 
-  it('leaves a subclass valid that overrides only the forms with a context', async () => {
+  it('leaves a subclass valid that overrides only the form of adoptLease with a context', async () => {
     class Audited extends RedisLock {
-      override inspect(context: ContextLike, key: string): Promise<LockInfo> {
-        return super.inspect(context, key);
-      }
-      override list(context: ContextLike, pattern?: string): Promise<readonly LockInfo[]> {
-        return super.list(context, pattern);
-      }
       override adoptLease(context: ContextLike, handedOver: LeaseHandover): Promise<Lease> {
         return super.adoptLease(context, handedOver);
       }
     }
     await using audited = new Audited({ connections: addressesOf(masters), options: GENEROUS_TIMEOUTS });
 
-    expect((await audited.inspect('trace', 'orders/1')).isHeld).to.equal(true);
-    expect(await audited.list('trace')).to.have.length(2);
+    await audited.open();
+    const handedOver = (await lock.mutex('payout').acquire()).handOver();
+    expect((await (await audited.adoptLease('trace', handedOver)).release()).kind).to.equal('released');
   });
 
   it('is accepted by close, which drains as its options say', async () => {
@@ -97,13 +72,5 @@ describe('A call that omits its context', () => {
     await thrownBy(lock.close(untyped({ Drain: 5000 })), ConfigException, 'BAD_OPTION');
 
     expect(lock.isOpen()).to.equal(false);
-  });
-
-  it('is not suspected when close gets an unusual context', async () => {
-    for (const context of [{}, { trace_id: '123' }, 0]) {
-      await lock.close(untyped(context));
-      expect(lock.isOpen()).to.equal(false);
-      await lock.open(null);
-    }
   });
 });

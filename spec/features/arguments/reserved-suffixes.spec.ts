@@ -35,7 +35,7 @@ describe('A key that looks like a permit or a run marker', () => {
     const lock = await open();
     await oncePer(lock.mutex('nightly'), LONG, async () => {});
 
-    expect((await lock.inspect(null, 'nightly redlock:once')).isHeld).to.equal(true);
-    expect(await lock.forceRelease(null, 'nightly redlock:once')).to.have.lengthOf(1);
+    expect((await lock.inspect('nightly redlock:once')).isHeld).to.equal(true);
+    expect(await lock.forceRelease('nightly redlock:once')).to.have.lengthOf(1);
   });
 });

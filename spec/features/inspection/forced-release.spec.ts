@@ -25,7 +25,7 @@ describe('A forced release', () => {
     await until(() => existsOnAll(masters, 'key'), 'every master has the lock');
     const token = String(await missed.command('GET', 'key'));
     await down.kill();
-    expect(await operator.forceRelease(null, 'key')).to.have.length(1);
+    expect(await operator.forceRelease('key')).to.have.length(1);
     // This is what the holder finds if the deletion has not reached this master yet.
     await missed.command('SET', 'key', token, 'PX', LONG);
 
@@ -40,11 +40,11 @@ describe('A forced release', () => {
     const { read } = lock.readWriteLock('key', { ttl: LONG, autoRenew: false });
     await Promise.all([read.acquire(), read.acquire()]);
     const isEverywhere = async (): Promise<boolean> =>
-      (await lock.inspect(null, 'key')).holders.every((holder) => holder.masters.length === masters.length);
+      (await lock.inspect('key')).holders.every((holder) => holder.masters.length === masters.length);
     await until(isEverywhere, 'every master has both readers');
     await masters[2]?.command('SET', 'key', tokenFactory('writer')(), 'PX', LONG);
 
-    expect(await lock.forceRelease(null, 'key')).to.have.length(2);
-    expect((await lock.inspect(null, 'key')).holders.map(({ owner }) => owner)).to.eql(['writer']);
+    expect(await lock.forceRelease('key')).to.have.length(2);
+    expect((await lock.inspect('key')).holders.map(({ owner }) => owner)).to.eql(['writer']);
   });
 });

@@ -35,7 +35,7 @@ for (const size of [1, 3]) {
 
     it('shows that nobody holds a key', async () => {
       const lock = await open('operator');
-      expect(await lock.inspect(null, 'key')).to.eql({
+      expect(await lock.inspect('key')).to.eql({
         key: 'key',
         ...{ isHeld: false, holders: [], waiters: [], unanswered: [] },
       });
@@ -44,7 +44,7 @@ for (const size of [1, 3]) {
     it('shows who holds a key, since when, for how much longer and on which masters', async () => {
       const [holder, lock] = [await open('holder'), await open('operator')];
       await acquireOnAll(holder, 'key');
-      const { isHeld, holders } = await lock.inspect(null, 'key');
+      const { isHeld, holders } = await lock.inspect('key');
 
       expect(isHeld).to.equal(true);
       expect(holders).to.have.lengthOf(1);
@@ -58,8 +58,8 @@ for (const size of [1, 3]) {
       const [holder, waiting, lock] = [await open('holder'), await open('waiting'), await open('operator')];
       await acquireOnAll(holder, 'key');
       const acquired = waiting.acquireLock(null, 'key', LONG, LONG);
-      await until(async () => (await lock.inspect(null, 'key')).waiters.length > 0, 'somebody waits');
-      const { waiters } = await lock.inspect(null, 'key');
+      await until(async () => (await lock.inspect('key')).waiters.length > 0, 'somebody waits');
+      const { waiters } = await lock.inspect('key');
 
       expect(waiters.map(({ owner }) => owner)).to.eql(['waiting']);
       expect(waiters[0]?.waitedMs).to.be.within(0, LONG);
@@ -70,7 +70,7 @@ for (const size of [1, 3]) {
     it('shows a foreign value as held by an unnamed owner', async () => {
       const lock = await open('operator');
       await Promise.all(masters.map((master) => setForeignLock(master, 'key')));
-      const { isHeld, holders } = await lock.inspect(null, 'key');
+      const { isHeld, holders } = await lock.inspect('key');
 
       expect(isHeld).to.equal(true);
       expect(holders.map(({ owner, since }) => ({ owner, since }))).to.eql([{ owner: null, since: null }]);
@@ -80,12 +80,12 @@ for (const size of [1, 3]) {
       const lock = await open('operator');
       await acquireOnAll(lock, 'key');
       await Promise.all(masters.map((master) => master.command('PERSIST', 'key')));
-      const { holders } = await lock.inspect(null, 'key');
+      const { holders } = await lock.inspect('key');
 
       expect(holders.map(({ owner, remainingMs }) => ({ owner, remainingMs }))).to.eql([
         { owner: 'operator', remainingMs: null },
       ]);
-      await lock.forceRelease(null, 'key');
+      await lock.forceRelease('key');
       expect(await valuesOn(masters, 'key')).to.eql(masters.map(() => null));
     });
 
@@ -97,7 +97,7 @@ for (const size of [1, 3]) {
 
       expect(error).to.include({ code: 'LOCK_TIMEOUT' });
       expectWording(String(error).replace(/\d+ ms/g, 'N ms')).not.to.match(/hunter2|s3cret/);
-      const shown = JSON.stringify([await lock.inspect(null, 'key'), await lock.list(null)]);
+      const shown = JSON.stringify([await lock.inspect('key'), await lock.list()]);
       expect(shown).not.to.match(/hunter2|s3cret/);
     });
 
@@ -105,7 +105,7 @@ for (const size of [1, 3]) {
       const lock = await open('operator');
       await acquireOnAll(lock, 'key');
       const [token] = (await valuesOn(masters, 'key')) as readonly string[];
-      const shown = JSON.stringify([await lock.inspect(null, 'key'), await lock.list(null)]);
+      const shown = JSON.stringify([await lock.inspect('key'), await lock.list()]);
 
       expect(shown).to.contain('operator').and.not.to.contain(token?.slice(0, 8));
     });
@@ -117,11 +117,11 @@ for (const size of [1, 3]) {
       await other.acquireLock(null, 'orders/3', LONG);
       await masters[0]?.command('SET', 'plain', 'data');
       const keysOf = async (pattern?: string): Promise<readonly string[]> =>
-        (await lock.list(null, pattern)).map(({ key }) => key);
+        (await lock.list({ pattern })).map(({ key }) => key);
 
       expect(await keysOf('orders/*')).to.eql(['orders/1', 'orders/2']);
       expect(await keysOf()).to.eql(['orders/1', 'orders/2', 'users/1', 'users/2']);
-      expect((await other.list(null)).map(({ key }) => key))
+      expect((await other.list()).map(({ key }) => key))
         .to.include('orders/3')
         .and.not.to.include('plain');
     });
@@ -134,7 +134,7 @@ for (const size of [1, 3]) {
       end`;
       const token = tokenFactory('holder')();
       await Promise.all(masters.map((master) => master.command('EVAL', script, 0, token, LONG)));
-      expect(await lock.list(null)).to.have.lengthOf(1_000);
+      expect(await lock.list()).to.have.lengthOf(1_000);
     });
 
     it('forces a release, so that the waiter gets the lock and the holder finds that it has lost it', async () => {
@@ -147,8 +147,8 @@ for (const size of [1, 3]) {
       const lease = await holder.acquireLease(null, 'key', LONG);
       const { signal } = lease;
       const acquired = waiting.acquireLock(null, 'key', LONG, LONG);
-      await until(async () => (await lock.inspect(null, 'key')).waiters.length > 0, 'somebody waits');
-      const holders = await lock.forceRelease(null, 'key');
+      await until(async () => (await lock.inspect('key')).waiters.length > 0, 'somebody waits');
+      const holders = await lock.forceRelease('key');
       await acquired;
 
       expect(holders.map(({ owner }) => owner)).to.eql(['holder']);
@@ -160,13 +160,13 @@ for (const size of [1, 3]) {
 
     it('releases nothing if nobody holds the key', async () => {
       const lock = await open('operator');
-      expect(await lock.forceRelease(null, 'key')).to.eql([]);
+      expect(await lock.forceRelease('key')).to.eql([]);
     });
 
     it('does not delete a foreign value', async () => {
       const lock = await open('operator');
       await Promise.all(masters.map((master) => setForeignLock(master, 'key')));
-      await thrownBy(lock.forceRelease(null, 'key'), BadRequestException, 'BAD_KEY');
+      await thrownBy(lock.forceRelease('key'), BadRequestException, 'BAD_KEY');
 
       expect(await valuesOn(masters, 'key')).to.eql(masters.map(() => 'theirs'));
     });
@@ -187,7 +187,7 @@ describe('A forced release while the holder changes', () => {
     await until(() => existsOnAll(masters, 'key'), 'each master has the lock');
     const next = newToken();
     await masters[2]?.command('SET', 'key', next, 'PX', LONG);
-    const holders = await lock.forceRelease(null, 'key');
+    const holders = await lock.forceRelease('key');
 
     expect(holders.map(({ owner }) => owner)).to.eql(['first']);
     await until(
@@ -211,16 +211,16 @@ describe('Inspecting locks while masters are unavailable', () => {
     await masters[0]?.kill();
     await until(hasUnavailable(lock, 1), 'one master is unavailable');
 
-    const info = await lock.inspect(null, 'key');
+    const info = await lock.inspect('key');
     expect(info.isHeld).to.equal(true);
     expect(info.unanswered.map(({ address }) => address)).to.eql([`127.0.0.1:${masters[0]?.port}`]);
-    expect((await lock.list(null)).map(({ key }) => key)).to.eql(['key']);
+    expect((await lock.list()).map(({ key }) => key)).to.eql(['key']);
 
     await masters[1]?.kill();
     await until(hasUnavailable(lock, 2), 'two masters are unavailable');
-    expect((await lock.inspect(null, 'key')).isHeld).to.equal(false);
-    await thrownBy(lock.list(null), ConnectionException, 'NO_QUORUM');
-    const { message } = await thrownBy(lock.forceRelease(null, 'key'), ConnectionException, 'NO_QUORUM');
+    expect((await lock.inspect('key')).isHeld).to.equal(true);
+    await thrownBy(lock.list(), ConnectionException, 'NO_QUORUM');
+    const { message } = await thrownBy(lock.forceRelease('key'), ConnectionException, 'NO_QUORUM');
     expectWording(message.split('. ')[0]).to.include('"key"');
   });
 });

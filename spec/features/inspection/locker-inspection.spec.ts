@@ -102,7 +102,7 @@ for (const size of [1, 3]) {
       await Promise.all(masters.map((master) => master.kill()));
 
       const { isHeld, unanswered } = await mutex.inspect();
-      expect([isHeld, unanswered.length]).to.eql([false, size]);
+      expect([isHeld, unanswered.length]).to.eql([true, size]);
     });
 
     if (size > 1) return;

@@ -14,7 +14,7 @@ for (const size of [1, 3]) {
     for (const total of [2, 5, 1_000]) {
       it(`shows the holders and the free permits of a semaphore of ${total}`, async () => {
         for (const owner of ['web-1', 'web-2']) await (await open({ owner })).semaphore('reports', total).acquire();
-        const { isHeld, holders, permits } = await (await open({ owner: 'operator' })).inspect(null, 'reports');
+        const { isHeld, holders, permits } = await (await open({ owner: 'operator' })).inspect('reports');
 
         expect({ isHeld, permits }).to.deep.equal({ isHeld: true, permits: { total, free: total - 2 } });
         expect(holders.map(({ owner }) => owner)).to.have.members(['web-1', 'web-2']);
@@ -30,9 +30,9 @@ for (const size of [1, 3]) {
       const reports = holder.semaphore('reports', 2);
       const leases = [await reports.acquire(), await reports.acquire()];
       const waiting = waiter.semaphore('reports', 2).acquire({ timeout: LONG });
-      await until(async () => (await operator.inspect(null, 'reports')).waiters.length === 1, 'the waiter is queued');
+      await until(async () => (await operator.inspect('reports')).waiters.length === 1, 'the waiter is queued');
 
-      expect((await operator.forceRelease(null, 'reports')).map(({ owner }) => owner)).to.eql(['holder', 'holder']);
+      expect((await operator.forceRelease('reports')).map(({ owner }) => owner)).to.eql(['holder', 'holder']);
       expect((await waiting).isValid()).to.equal(true);
       for (const lease of leases) expect((await lease.release()).kind).to.equal('lost');
     });
@@ -43,9 +43,9 @@ for (const size of [1, 3]) {
       const reports = lock.semaphore('reports', count, { ttl: LONG });
       for (let held = 0; held < count; held += 1) await reports.acquire();
 
-      expect(new Set((await lock.list(null)).map(({ key }) => key))).to.have.lengthOf(count);
-      expect(await lock.forceRelease(null, 'reports')).to.have.lengthOf(count);
-      expect((await lock.inspect(null, 'reports')).isHeld).to.equal(false);
+      expect(new Set((await lock.list()).map(({ key }) => key))).to.have.lengthOf(count);
+      expect(await lock.forceRelease('reports')).to.have.lengthOf(count);
+      expect((await lock.inspect('reports')).isHeld).to.equal(false);
     });
 
     it('prefers a held mutex with the same key, and leaves the permits alone when it releases that', async () => {
@@ -53,8 +53,8 @@ for (const size of [1, 3]) {
       await first.mutex('reports').acquire();
       const permit = await second.semaphore('reports', 2).acquire();
 
-      expect(await first.inspect(null, 'reports')).not.to.have.property('permits');
-      expect((await first.forceRelease(null, 'reports')).map(({ owner }) => owner)).to.eql(['mutex']);
+      expect(await first.inspect('reports')).not.to.have.property('permits');
+      expect((await first.forceRelease('reports')).map(({ owner }) => owner)).to.eql(['mutex']);
       expect((await permit.release()).kind).to.equal('released');
     });
 
@@ -63,8 +63,8 @@ for (const size of [1, 3]) {
       await Promise.all(masters.map((master) => master.command('SET', 'app:reports', 'data')));
       await lock.semaphore('reports', 2).acquire();
 
-      expect((await lock.inspect(null, 'reports')).permits).to.deep.equal({ total: 2, free: 1 });
-      expect(await lock.forceRelease(null, 'reports')).to.have.lengthOf(1);
+      expect((await lock.inspect('reports')).permits).to.deep.equal({ total: 2, free: 1 });
+      expect(await lock.forceRelease('reports')).to.have.lengthOf(1);
       for (const master of masters) expect(await master.command('GET', 'app:reports')).to.equal('data');
     });
 
@@ -84,7 +84,7 @@ for (const size of [1, 3]) {
 
     it('counts a permit as free if only a minority records a holder', async () => {
       await masters[0]?.command('SET', permitKey('app:reports', 2), tokenFactory('web-1')(semaphoreOf(3)), 'PX', LONG);
-      const { isHeld, permits } = await (await open({ owner: 'operator' })).inspect(null, 'reports');
+      const { isHeld, permits } = await (await open({ owner: 'operator' })).inspect('reports');
 
       expect({ isHeld, permits }).to.deep.equal({ isHeld: false, permits: { total: 3, free: 3 } });
     });

@@ -13,7 +13,7 @@ describe('A nested call', () => {
 
   /** Forces the release of the lock, and makes the holder notice. */
   async function revoke(lock: RedisLock, lease: Lease): Promise<void> {
-    await lock.forceRelease(null, lease.keys[0] ?? '');
+    await lock.forceRelease(lease.keys[0] ?? '');
     await expectLost(lease.extend(LONG));
   }
 
@@ -30,7 +30,7 @@ describe('A nested call', () => {
       await expectLost(lock.acquireLease(null, ['other', 'key'], LONG, { within }));
       await expectLost(lock.readWriteLock('key').read.acquire({ within }));
       await expectLost((await locks.open(config())).tryAcquireLease(null, 'key', LONG, { within }));
-      expect((await lock.inspect(null, 'key')).isHeld).to.equal(false);
+      expect((await lock.inspect('key')).isHeld).to.equal(false);
     });
 
     it('throws LOCK_LOST if the lease has expired unnoticed', async () => {
@@ -54,7 +54,7 @@ describe('A nested call', () => {
     it('throws LOCK_LOST for another permit of the semaphore whose permit was lost', async () => {
       const lock = await locks.open(config());
       const within = await lock.semaphore('key', 1).acquire();
-      await lock.forceRelease(null, 'key redlock:place:1');
+      await lock.forceRelease('key redlock:place:1');
       await expectLost(within.extend(LONG));
 
       await expectLost(lock.semaphore('key', 1).acquire({ within }));

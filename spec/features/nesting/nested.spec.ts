@@ -87,26 +87,6 @@ describe('A mutex call inside withLock', () => {
     expect(await later).to.equal(42);
   });
 
-  it('is not checked for deadlocks if it uses a method that takes a context', async () => {
-    const lock = await locks.open({ connections: addressesOf(masters) });
-    const nested = lock.withLock(null, 'key', LONG, () => lock.withLock(null, 'key', LONG, { timeout: 20 }, callback));
-    await thrownBy(nested, ConflictException, 'LOCK_TIMEOUT');
-    const { later } = await lock.mutex('key').withLock(async () => ({ later: lock.acquireLease(null, 'key', LONG) }));
-
-    expect((await later).isValid()).to.equal(true);
-  });
-
-  for (const retries of [0, -1]) {
-    it(`waits inside the withLock that takes a context, with retries: ${retries}`, async () => {
-      const lock = await locks.open({ connections: addressesOf(masters), options: { retries } });
-      const key = lock.mutex('key', { reentrant: true });
-      await lock.withLock(null, 'key', LONG, async () => {
-        expect(await key.tryAcquire()).to.equal(null);
-        await thrownBy(key.acquire({ timeout: 20 }), ConflictException, 'LOCK_TIMEOUT');
-      });
-    });
-  }
-
   for (const reentrant of [false, true])
     it(`does not leak released leases if each callback starts the next, with reentrant: ${reentrant}`, async () => {
       const lock = create();

@@ -261,8 +261,7 @@ describe('A call from inside withLock without `within`', () => {
     const thrown = thrownBy(nest(), InvalidStateException, 'DEADLOCK');
     const stop = new AbortController();
     const wait = async (): Promise<void> => {
-      const other = lock.mutex('other', { ttl: LONG });
-      await lock.withLock(null, 'other', LONG, () => other.acquire({ signal: stop.signal }));
+      await lock.withLock(null, 'other', LONG, () => lock.acquireLock(null, 'other', LONG, null, stop.signal));
     };
     const waits = wait();
     await until(() => warnings.length > 0, 'there is a warning');

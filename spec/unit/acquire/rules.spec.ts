@@ -27,17 +27,16 @@ const LIMITS: readonly { config: object; timeout?: number; endMs: number | 'neve
   { config: {}, timeout: 2_000, endMs: 2_000 },
   { config: {}, timeout: Infinity, endMs: 'never' },
   { config: { retries: 0 }, endMs: 0, attemptsMs: [0] },
-  { config: { retries: 0 }, timeout: 2_000, endMs: 0, attemptsMs: [0] },
+  { config: { retries: 0 }, timeout: 2_000, endMs: 2_000 },
   { config: { retries: 0 }, timeout: Infinity, endMs: 'never' },
   { config: { retries: 2, retry_timeout: 1_000 }, endMs: 2_000, attemptsMs: [0, 0, 2_000] },
   { config: { retries: 2 }, timeout: 150, endMs: 150, attemptsMs: [0, 0, 150] },
-  { config: { retries: 2 }, timeout: 2_000, endMs: 200, attemptsMs: [0, 0, 200] },
-  { config: { retries: 3 }, timeout: 2_000, endMs: 300 },
+  { config: { retries: 3, retry_timeout: 100 }, timeout: 2_000, endMs: 2_000 },
   { config: { retries: -1 }, endMs: 'never' },
   { config: { retries: -1 }, timeout: 0, endMs: 0, attemptsMs: [0] },
   { config: { retries: -1 }, timeout: 2_000, endMs: 2_000 },
   { config: { ...POLLING, retry_timeout: 70 }, endMs: 210, attemptsMs: [0, 70, 140, 210] },
-  { config: { ...POLLING, retries: 2 }, timeout: 2_000, endMs: 200, attemptsMs: [0, 100, 200] },
+  { config: { ...POLLING, retries: 2 }, timeout: 450, endMs: 450, attemptsMs: [0, 100, 200, 300, 400, 450] },
   { config: POLLING, timeout: 450, endMs: 450, attemptsMs: [0, 100, 200, 300, 400, 450] },
   { config: { ...POLLING, retries: -1 }, timeout: 450, endMs: 450, attemptsMs: [0, 100, 200, 300, 400, 450] },
   { config: { outage_timeout: 0 }, timeout: 2_000, endMs: 2_000 },
@@ -130,7 +129,7 @@ describe('Every way of acquiring', () => {
   // The lock changes hands at 150 ms, and the attempt at 200 ms notices that.
   for (const [title, timeout, endMs] of [
     ['restarts its retries once for one change of holder', null, 500],
-    ['does not restart its retries for a new holder if it has a timeout', 2_000, 300],
+    ['does not restart its timeout for a new holder', 2_000, 2_000],
   ] as const) {
     rule(title, [timeout === null ? 'waits' : 'timeout'], async (way) => {
       const held = await occupy();

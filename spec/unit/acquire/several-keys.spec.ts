@@ -1,5 +1,6 @@
 import { expect } from 'chai';
 import { RedisLock } from '../../../lib';
+import { closeAndRelease } from '../../support/closeAndRelease';
 import { GUARD_MS, useVirtualMasters } from '../../support/virtualMasters';
 import { rejectionOf } from '../../support/waiting';
 
@@ -15,7 +16,7 @@ for (const isInMemory of [false, true]) {
       await masters.run(holder.open());
       await masters.run(holder.acquireLock(null, 'b', GUARD_MS));
     });
-    const closeBoth = (): Promise<unknown> => masters.run(Promise.all([holder.close(), waiter.close()]));
+    const closeBoth = (): Promise<unknown> => masters.run(Promise.all([holder, waiter].map(closeAndRelease)));
 
     it('backs off, because it will be notified', async () => {
       const error = await masters.run(rejectionOf(waiter.mutex(['a', 'b'], { timeout: 5_000 }).acquire()), GUARD_MS);

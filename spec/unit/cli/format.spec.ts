@@ -12,13 +12,24 @@ const LOCK = {
 
 describe('The formatted output about locks', () => {
   for (const [what, text] of [
-    ['a lock', formatLockInfo(LOCK)],
+    ['a lock', formatLockInfo(LOCK, 1)],
     ['a table', formatLockTable([LOCK], 1)],
     ['a release', formatForcedRelease('a', [HOLDER])],
   ] as const) {
     it(`escapes terminal control codes in ${what}`, () => {
       expect(text).to.include('web\\u001b[2J\\u001b]0;title\\u0007\\u009b');
       expect(text).to.match(/^[\n -~]*$/);
+    });
+  }
+
+  for (const [isHeld, quorum, heading, column] of [
+    [true, 1, 'is held:', / 1 +1\n$/],
+    [true, 2, 'may be held', / 1 \(may be held\) /],
+    [false, 2, 'too few masters to count as held', / 1 \(no quorum\) /],
+  ] as const) {
+    it(`says "${heading}" of a holder on one master if isHeld is ${isHeld} and the quorum is ${quorum}`, () => {
+      expect(formatLockInfo({ ...LOCK, isHeld }, quorum)).to.include(heading);
+      expect(formatLockTable([{ ...LOCK, isHeld }], quorum)).to.match(column);
     });
   }
 

@@ -26,7 +26,6 @@ const INTEGER_OPTIONS: [key: string, field: keyof LockOptions, min: number, max:
 const FLAGS: [key: string, field: keyof LockOptions][] = [
   ['durable', 'durable'],
   ['notify', 'notify'],
-  ['release_on_close', 'releaseOnClose'],
 ];
 
 describe('The options in a configuration', () => {

@@ -46,7 +46,7 @@ const NAMES = [
     'ttl',
     'notify',
   ],
-  ...['node_timeout', 'connect_timeout', 'key_prefix', 'restart_guard', 'release_on_close', '0', '1', 'a', 'a.b', ''],
+  ...['node_timeout', 'connect_timeout', 'key_prefix', 'restart_guard', 'durable', '0', '1', 'a', 'a.b', ''],
   ...['__proto__', 'constructor', 'toString', 'hasOwnProperty', 'valueOf', 'put', 'get', 'append', 'length', 'then'],
   ...['connections.__proto__', 'connections.a.host', 'options.constructor', 'credential.__proto__.password', '.', '_a'],
 ];

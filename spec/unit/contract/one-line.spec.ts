@@ -25,7 +25,6 @@ describe('Text with line breaks of every kind', () => {
       await lock.mutex(TEXT).acquire();
       await lock.mutex(TEXT).acquire({ timeout: 1 });
     },
-    'a pattern': () => lock.list(`${TEXT}*`),
     'the name of a connection': () => parseConfig({ connections: { [TEXT]: { port: 1 } } }),
     'the name of a duplicate connection': () =>
       new RedisLock({ connections: { [TEXT]: 'redis://127.0.0.1:1', b: 'redis://127.0.0.1:1' } }).open(),

@@ -25,7 +25,7 @@ describe('LeaseRegistry', () => {
     const [removed, later] = [new FakeHolder(['a', 'b'], true), new FakeHolder(['b'], true)];
     for (const lease of [removed, later]) {
       registry.add(lease.asLease(), lease);
-      for (const key of lease.keys) registry.bindKey(key, lease.asLease());
+      for (const key of lease.keys) registry.bindKey(key, lease.asLease(), undefined);
     }
     registry.remove(removed.asLease());
 

@@ -36,6 +36,7 @@ describe('A lease on an in-memory master', () => {
       await test(await settle(lock.mutex('key').acquire({ ttl: TTL_MS, autoRenew: true })), lock, isFree);
     } finally {
       await settle(Promise.all([lock.close(), other.close()]));
+      resetMemoryLocks();
     }
   }
 
@@ -64,6 +65,7 @@ describe('A lease on an in-memory master', () => {
       fc.assert(
         fc.asyncProperty(fc.array(fc.oneof(value, options, options), { maxLength: 3 }), (args) =>
           withLease(async (lease, lock, isFree) => {
+            lease.signal.throwIfAborted();
             await settle(end(lease, lock, args)).catch((error: unknown) => {
               expect(isLockError(error) && error.code).to.be.oneOf(['BAD_OPTION', 'BAD_TTL', 'BAD_TIMEOUT']);
             });
@@ -96,21 +98,37 @@ describe('A lease on an in-memory master', () => {
   }
 
   for (const bound of [[], [null], ['123', null]]) {
-    it(`is released by close as a signal handler that is bound to ${JSON.stringify(bound)}`, () =>
-      withLease(async (_, lock, isFree) => {
+    it(`is told to stop by close as a signal handler that is bound to ${JSON.stringify(bound)}`, () =>
+      withLease(async (lease, lock) => {
         await settle(call(lock, 'close', [...bound, 'SIGTERM', 15]));
-        expect(await isFree()).to.equal(true);
+        expect(lease.signal.reason).to.include({ code: 'CLOSED' });
       }));
   }
+
+  it('is kept for a cooldown by a holder that close has told to stop', () =>
+    withLease(async (lease, lock, isFree) => {
+      lease.signal.addEventListener('abort', () => void lease.release({ keepFor: 3 * TTL_MS }));
+      await settle(lock.close());
+      expect((await lease.release()).kind).to.equal('kept');
+
+      await clock.tickAsync(2 * TTL_MS);
+      expect(await isFree()).to.equal(false);
+    }));
+
+  it('does not fail a release with keepFor after close', () =>
+    withLease(async (lease, lock) => {
+      await settle(lock.close());
+      expect((await lease.release({ keepFor: TTL_MS })).kind).to.equal('unconfirmed');
+    }));
 
   for (const args of [[{ drain: 1_000 }, 'SIGTERM', 15], [{ drain: 1_000, force: true }]]) {
     it(`gets the drain time of close in ${JSON.stringify(args)}`, () =>
       withLease(async (lease, lock) => {
         const closed = call(lock, 'close', args).catch(isLockError);
         await clock.tickAsync(900);
-        expect(lease.isValid()).to.equal(true);
+        expect(lease.signal.aborted).to.equal(false);
         expect(await settle(closed)).to.equal(args.length === 1 ? true : undefined);
-        expect(lease.isValid()).to.equal(false);
+        expect(lease.signal.aborted).to.equal(true);
       }));
   }
 

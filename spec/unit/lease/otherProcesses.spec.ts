@@ -15,7 +15,7 @@ describe('A lock that another process acts on', () => {
     await masters.advanceUntil(() => !holders().includes(false));
     if (!isOnLastMaster) masters.all[2].keyspace.delete('key');
     const unreached = masters.all.slice(0, 2).map(({ keyspace }) => ({ keyspace, data: keyspace.snapshot() }));
-    await masters.run(operator.forceRelease(null, 'key'));
+    await masters.run(operator.forceRelease('key'));
     await masters.advanceUntil(() => !holders().includes(true));
     for (const { keyspace, data } of unreached) keyspace.restore(data);
     await masters.run(lease.extend(GUARD_MS));

@@ -1,8 +1,8 @@
 /** A key that is reserved at every attempt counts as changing hands, but data that looks like a reservation does not. */
 import { expect } from 'chai';
-import { ConflictException } from 'pip-services4-commons-node';
+import { acquireWith, ensureOpen } from '../../../../lib/api/addOns';
+import { buildAcquireRequest } from '../../../../lib/api/arguments/acquireRequest';
 import { MAX_RESERVATION_MS, RESERVED_PREFIX } from '../../../../lib/protocol/constants';
-import { thrownBy } from '../../../support/locks';
 import { GUARD_MS, useVirtualMasters } from '../../../support/virtualMasters';
 
 const RETRIES = 12;
@@ -10,12 +10,15 @@ const RETRIES = 12;
 describe('A waiter whose round trips are longer than its retry delay', () => {
   const masters = useVirtualMasters();
 
+  /** The retries also limit the call if it has a timeout, as they do for the drop-in class. */
   async function countAttempts(reservedForMs: number, timeoutMs?: number): Promise<number> {
     const lock = await masters.open({ retries: RETRIES, retry_timeout: 1, retry_jitter: 0 });
     for (const { keyspace } of masters.all) keyspace.set('key', `${RESERVED_PREFIX}other`, Date.now() + reservedForMs);
-    const call = lock.acquireLock(null, 'key', GUARD_MS, timeoutMs);
-    const error = await masters.run(thrownBy(call, ConflictException, 'LOCK_TIMEOUT'));
-    return Number(error.details.get('attempts'));
+    let attempts = 0;
+    const request = buildAcquireRequest(null, ['key'], GUARD_MS, { timeout: timeoutMs });
+    const policy = { retryOptions: { limitsTimeout: true }, onAttempt: () => void (attempts += 1) };
+    expect(await masters.run(acquireWith(await ensureOpen(lock), request, policy))).to.equal(null);
+    return attempts;
   }
 
   it('skips retries while the lock is passing through the queue', async () => {

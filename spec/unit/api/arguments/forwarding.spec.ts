@@ -56,13 +56,11 @@ describe('A call', () => {
   for (const [name, call] of Object.entries({
     tryAcquireLease: () => lock.tryAcquireLease(context, 'key', TTL_MS),
     acquireLease: () => lock.acquireLease(context, 'key', TTL_MS),
-    releaseLock: () => lock.releaseLock(context, 'held'),
     adoptLease: () => lock.adoptLease(context, handedOver),
     'a mutex': () => lock.mutex('key').acquire({ context }),
     oncePer: () => oncePer(lock.mutex('key', { context }), 2_000, work),
   })) {
     it(`of ${name} reports its context and duration if the master hangs`, async () => {
-      await masters.run(lock.acquireLock(null, 'held', TTL_MS));
       masters.at(0).hang(TTL_MS);
 
       expect(await errorOf(call)).to.include({ code: 'NO_QUORUM', trace_id: context });
@@ -71,6 +69,16 @@ describe('A call', () => {
       expect(failure.at(-1), 'the duration, which includes node_timeout').to.be.at.least(500);
     });
   }
+
+  it('of releaseLock reports its context and duration if the master hangs, but resolves', async () => {
+    await masters.run(lock.acquireLock(context, 'held', TTL_MS));
+    masters.at(0).hang(TTL_MS);
+    await masters.run(lock.releaseLock(context, 'held'), TTL_MS);
+
+    const [failure = []] = tracer.of('failure');
+    expect(failure[1]).to.equal(context);
+    expect(failure.at(-1), 'the duration, which includes node_timeout').to.be.at.least(500);
+  });
 
   it('of oncePer writes the run marker with the context of its mutex', async () => {
     masters.at(0).keyspace.set('key redlock:once', 'not a lock');

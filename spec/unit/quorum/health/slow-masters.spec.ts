@@ -138,7 +138,8 @@ describe('A process whose masters keep answering later than node_timeout', () =>
 
   it('gives its releases three timeouts to run when it closes', async () => {
     await openAndSlowDown(600);
-    await masters.run(attempt());
+    await masters.run(lock.acquireLock(null, 'key', GUARD_MS));
+    void lock.releaseLock(null, 'key');
 
     await expectOutcome(lock.close(), 'done', 1_500);
     expect(hasKey(masters.at(0), 'key')).to.equal(false);
