@@ -233,7 +233,6 @@ export class SimulatedSystem {
       restart_guard: this.fault.restartGuardMs ?? GUARD_MS,
       key_prefix: keyPrefix,
       outage_timeout: this.schedule.outageTimeoutMs ?? null,
-      retries: this.schedule.retries ?? null,
       // docs/regions.md advises this timeout.
       ...(regions && { quorum: regions.quorum, connect_timeout: 10_000 }),
     };

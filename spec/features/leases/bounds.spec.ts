@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { BadRequestException, ConfigException, InvalidStateException } from 'pip-services4-commons-node';
 import type { LeaseOptions } from '../../../lib';
 import { until } from '../../support/until';
-import { addressesOf, LONG, thrownBy, useLocks, useMasters } from '../../support/locks';
+import { LONG, thrownBy, useLocks, useMasters } from '../../support/locks';
 import { endMs, lastEndMs } from './endMs';
 
 const INVALID_DURATIONS = [NaN, Infinity, -1, 0, 9, 10.5, 2_147_483_648, '100'] as readonly number[];

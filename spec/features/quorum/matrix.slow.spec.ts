@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import type { ApplicationException } from 'pip-services4-commons-node';
 import { RedisLock } from '../../../lib';
 import { awakeMs } from '../../support/AwakeClock';
+import { collectErrors } from '../../support/locks';
 import type { Master } from '../../support/Master';
 import { startMasters } from '../../support/masters';
 import { untilReady } from '../../support/readiness';
@@ -51,6 +52,7 @@ for (const size of [3, 4]) {
     let masters: readonly Master[];
     let proxies: readonly TcpProxy[];
     let lock: RedisLock;
+    const logged: ApplicationException[] = [];
 
     const inMask = (mask: Mask, ...wanted: readonly KeyState[]): readonly number[] =>
       [...mask.keys()].filter((index) => wanted.includes(mask[index] ?? 'dead'));
@@ -90,6 +92,7 @@ for (const size of [3, 4]) {
         connections: proxies.map(({ port }) => ({ host: '127.0.0.1', port })),
         options: { node_timeout: NODE_TIMEOUT_MS },
       });
+      lock.setReferences(collectErrors(logged));
       await lock.open(null);
     });
 
@@ -121,7 +124,7 @@ for (const size of [3, 4]) {
         await expectNoLeftovers(mask, key);
       });
 
-      it(`releases with ${mask.join(' ')}: ${outcome === 'NO_QUORUM' ? outcome : 'done'}`, async () => {
+      it(`releases with ${mask.join(' ')}: ${outcome === 'NO_QUORUM' ? 'logs NO_QUORUM' : 'done'}`, async () => {
         const key = `release ${mask.join(' ')}`;
         expect(await settled(lock.tryAcquireLock(null, key, TTL_MS))).to.equal('true');
         const isEverywhere = async (): Promise<boolean> =>
@@ -130,7 +133,9 @@ for (const size of [3, 4]) {
         await sendTo(inMask(mask, 'taken'), 'SET', key, FOREIGN_TOKEN);
         disconnectDead(mask);
 
-        expect(await settled(lock.releaseLock(null, key))).to.equal(outcome === 'NO_QUORUM' ? outcome : 'undefined');
+        logged.splice(0);
+        expect(await settled(lock.releaseLock(null, key))).to.equal('undefined');
+        expect(logged.map(({ code }) => code)).to.eql(outcome === 'NO_QUORUM' ? [outcome] : []);
         await expectNoLeftovers(mask, key);
         expect(await settled(lock.releaseLock(null, key))).to.equal('undefined');
         await expectNoLeftovers(mask, key);

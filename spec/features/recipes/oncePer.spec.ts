@@ -5,7 +5,7 @@ import {
   ConflictException,
   InvalidStateException,
 } from 'pip-services4-commons-node';
-import { oncePer, type Lease, type Lease, type Locker } from '../../../lib';
+import { oncePer, type Lease, type Locker } from '../../../lib';
 import { remainingPeriodMs } from '../../../lib/recipes/RunMarker';
 import { until } from '../../support/until';
 import { addressesOf, existsOnAll, existsOnNone, thrownBy, useLocks, useMasters, valuesOn } from '../../support/locks';

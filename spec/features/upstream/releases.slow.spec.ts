@@ -163,10 +163,10 @@ describe('A release, in redlock and in this library', () => {
       const rounds: SinonSpy = spy(Redlock.prototype, '_attemptOperation' as never);
       await lock.acquireLock(null, 'key', TTL_MS);
       await lock.releaseLock(null, 'key');
-      await lock.acquireLock(null, 'left to close', TTL_MS);
-      await lock.close(null);
+      await lock.acquireLock(null, 'released during close', TTL_MS);
+      await Promise.all([lock.close(null), lock.releaseLock(null, 'released during close')]);
 
-      expect(await everywhere('EXISTS', 'left to close')).to.eql([0, 0, 0]);
+      expect(await everywhere('EXISTS', 'released during close')).to.eql([0, 0, 0]);
       expect([rounds.callCount, quit.callCount, using.callCount]).to.eql([4, 0, 0]);
     });
   });

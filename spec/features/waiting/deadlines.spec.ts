@@ -92,7 +92,7 @@ describe('An acquire with a timeout', () => {
   it('does not count attempts after a notification as retries @real-masters', async () => {
     const [holder, waiter] = [await open(), await open({ ...NO_POLLING, retries: 1 })];
     await acquireEverywhere(holder, masters);
-    const acquired = inBackground(acquire(waiter, LONG));
+    const acquired = inBackground(waiter.acquireLock('123', 'key', LONG));
     await untilWaiting(masters, 'key');
     const spy = sandbox.spy(Rounds.prototype, 'acquire');
     const [first] = masters;

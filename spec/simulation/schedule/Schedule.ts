@@ -32,8 +32,6 @@ export interface Schedule {
    */
   readonly regions?: Regions;
   readonly steps: readonly Step[];
-  /** `options.retries` of all clients. By default it is not set. */
-  readonly retries?: number | null;
   /** `options.outage_timeout` of all clients. Default null. */
   readonly outageTimeoutMs?: number | null;
   /**

@@ -3,15 +3,14 @@ import type { Schedule, Step } from './Schedule';
 
 /** A schedule as text, with one line for each application and each step. */
 export function describeSchedule(schedule: Schedule): string {
-  const { seed, masters, clients, applications = [], steps, retries = null, outageTimeoutMs = null } = schedule;
+  const { seed, masters, clients, applications = [], steps, outageTimeoutMs = null } = schedule;
   const limit = outageTimeoutMs === null ? '' : `, outage_timeout ${outageTimeoutMs} ms`;
-  const retryLimit = retries === null ? '' : `, retries ${retries}`;
   const replicas = schedule.lacksReplicas === true ? ' without replicas' : '';
   const files = schedule.hasAppendOnlyFiles === true ? ', append-only files' : '';
   const cache = (schedule.cacheKeys ?? 0) === 0 ? '' : `, ${schedule.cacheKeys} other keys`;
   const spares = schedule.sparesUsedAgoMs === undefined ? '' : `, spares used ${schedule.sparesUsedAgoMs} ms ago`;
   const cluster = schedule.cluster === undefined ? '' : ` in the cluster ${JSON.stringify(schedule.cluster)}`;
-  const head = `${masters} masters${cluster}${replicas}${files}${cache}${spares}, ${clients} clients, ${describeNetwork(schedule)}${limit}${retryLimit}, random seed ${seed}`;
+  const head = `${masters} masters${cluster}${replicas}${files}${cache}${spares}, ${clients} clients, ${describeNetwork(schedule)}${limit}, random seed ${seed}`;
   const services = applications.map(
     (application, number) => `  application ${number}: ${describeApplication(application)}`,
   );

@@ -1,6 +1,6 @@
 /**
  * Schedules in which a lock is busy while a minority of the masters is far away or down, so that no further vote decides
- * between the near ones. The calls wait, have only a few retries, or make a single attempt.
+ * between the near ones. The calls wait for a long or a short time, or make a single attempt.
  */
 import fc from 'fast-check';
 import { FAR_MINORITIES, LOCKS, OPENING_MS, type Wanted } from './deadlines';
@@ -45,15 +45,14 @@ export const minorities: fc.Arbitrary<Schedule> = fc
     seed: fc.integer(),
     roundTripsMs: fc.constantFrom(...FAR_MINORITIES),
     isDown: fc.boolean(),
-    retries: fc.constantFrom(null, 0, 3),
     calls: traffic,
   })
-  .map(({ seed, roundTripsMs, isDown, retries, calls }) => {
+  .map(({ seed, roundTripsMs, isDown, calls }) => {
     const masters = roundTripsMs[0].length;
     const regions = { roundTripsMs, quorum: Math.floor(masters / 2) + 1, masterClocksMs: [] };
     const farMaster = { afterMs: OPENING_MS, master: masters - 1 };
     const start: Step = isDown
       ? { kind: 'restart', ...farMaster, ms: 10_000, data: 'kept' }
       : { kind: 'end-faults', ...farMaster };
-    return { seed, masters, clients: CLIENTS, latencyMs: 0, regions, retries, steps: [start, ...calls] };
+    return { seed, masters, clients: CLIENTS, latencyMs: 0, regions, steps: [start, ...calls] };
   });

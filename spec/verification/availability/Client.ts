@@ -1,7 +1,8 @@
 import { Cluster, Redis } from 'ioredis';
+import type { ApplicationException } from 'pip-services4-commons-node';
 import { Redlock, RedisLock, type Lease, type RedisConnectionConfig, type RedisLockOptions } from '../../../lib';
 import { LIFECYCLE } from '../../../lib/api/internalMembers';
-import { GENEROUS_TIMEOUTS } from '../../support/locks';
+import { collectErrors, GENEROUS_TIMEOUTS } from '../../support/locks';
 import { isReady } from '../../support/readiness';
 import { PATIENT_MS, until } from '../../support/until';
 
@@ -63,10 +64,13 @@ let warmUpCount = 0;
 export class Client {
   readonly lock: RedisLock;
   readonly redlock: Redlock;
+  /** The errors that the `RedisLock` has logged. */
+  readonly errors: ApplicationException[] = [];
 
   constructor(targets: readonly Target[], login: Login, overrides: RedisLockOptions) {
     const options = { ...GENEROUS_TIMEOUTS, ttl: TTL_MS, restart_guard: TTL_MS, ...overrides };
     this.lock = new RedisLock({ connections: targets.map(({ connection }) => ({ ...connection, ...login })), options });
+    this.lock.setReferences(collectErrors(this.errors));
     const clients = targets.map((target) => target.createClient(login).on('error', () => {}));
     this.redlock = new Redlock(clients, { retryCount: 0, options });
   }
@@ -108,9 +112,8 @@ export class Client {
     // `quit` would connect a client that was never used, and would wait for a server that is down.
     for (const client of clients) Object.assign(client, { quit: () => client.disconnect() });
     const leases = this.lock[LIFECYCLE].session?.leases.validLeases() ?? [];
+    // A hand-over leaves the lock on the masters, and spares the row the time that `close` would give its holder.
+    for (const lease of leases) lease.handOver();
     await Promise.all([this.lock.close(null), this.redlock.quit()]);
-    // A lease that is still held polls for its expiry, and would add its timers to the fake clock of a later spec. A
-    // hand-over ends it, and leaves the lock on the masters.
-    for (const lease of leases) if (lease.isValid()) lease.handOver();
   }
 }

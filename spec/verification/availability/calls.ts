@@ -1,5 +1,6 @@
 /** The columns of the table: each kind of call, and what must hold for it whatever has happened to the masters. */
 
+import { randomUUID } from 'node:crypto';
 import { expect } from 'chai';
 import { ExecutionError, isLockError, oncePer, ResourceLockedError, singleFlight, type Lease } from '../../../lib';
 import { PATIENT_MS, until } from '../../support/until';
@@ -161,10 +162,15 @@ function fencedMutex(key: string): Lockable {
 
 function pipServicesLock(key: string): Lockable {
   return {
-    async take({ lock }) {
-      if (!(await lock.tryAcquireLock(null, key, TTL_MS))) return null;
+    async take({ lock, errors }) {
+      const traceId = randomUUID();
+      if (!(await lock.tryAcquireLock(traceId, key, TTL_MS))) return null;
+      const release = async (): Promise<string> => {
+        await lock.releaseLock(traceId, key);
+        return errors.some((error) => error.trace_id === traceId) ? 'unconfirmed' : 'released';
+      };
       // This interface can neither check nor extend a lock, so only the refusal of a rival shows that it is held.
-      return { confirm: async () => {}, release: () => lock.releaseLock(null, key).then(() => 'released') };
+      return { confirm: async () => {}, release };
     },
   };
 }
