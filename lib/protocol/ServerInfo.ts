@@ -46,6 +46,8 @@ export interface ServerInfo {
   readonly isLoading: boolean;
   /** Any policy other than `noeviction` may evict a lock when the server is full. Null if it is not reported. */
   readonly maxmemoryPolicy: string | null;
+  /** False only if the server reports a `maxmemory` of 0, in which case no policy evicts anything. */
+  readonly mayHaveMemoryLimit: boolean;
   readonly isSentinel: boolean;
   readonly isClustered: boolean;
   /** Whether the server is Microsoft Garnet. */
@@ -128,6 +130,7 @@ export function parseServerInfo(
     keyCounts: parseKeyCounts(fields),
     isLoading: fields.get('loading') === '1',
     maxmemoryPolicy: fields.get('maxmemory_policy') ?? null,
+    mayHaveMemoryLimit: fields.get('maxmemory') !== '0',
     // The field is called redis_mode, server_mode in Valkey and redict_mode in Redict.
     isSentinel: [...fields].some(([name, value]) => name.endsWith('_mode') && value === 'sentinel'),
     isClustered: fields.get('cluster_enabled') === '1',

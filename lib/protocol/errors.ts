@@ -71,6 +71,7 @@ const ERROR_KINDS = {
   'not-redis': orMoved(lasting('replace')), // The server does not speak the Redis protocol.
   'unknown-command': lasting('keep'), // The server lacks a required command.
   unsupported: lasting('keep'), // The server restricts scripts in a way that no lock works with this configuration.
+  evicting: orMoved(lasting('keep')), // The server deletes locks when it is full, and the options do not allow that.
   'too-few-replicas': passing('keep'), // The server rejects writes because of `min-replicas-to-write` (NOREPLICAS).
   'newer-version': lasting('keep'), // A newer release of this library has stored data that this one cannot read.
   unexpected: passing('keep'), // Anything else; see the message.

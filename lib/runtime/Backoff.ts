@@ -16,10 +16,10 @@ export class Backoff {
   #failures = 0;
 
   /** Records a failure, and returns the delay before the next attempt, in ms. */
-  next(): number {
+  next(maxMs = MAX_BACKOFF_MS): number {
     // ioredis is about to start its own timer with this delay. Record which timer functions it will use, as Timer does.
     timerGeneration();
-    const ceilingMs = Math.min(MAX_BACKOFF_MS, INITIAL_BACKOFF_MS * 2 ** this.#failures);
+    const ceilingMs = Math.min(maxMs, INITIAL_BACKOFF_MS * 2 ** this.#failures);
     this.#failures += 1;
     return Math.round(ceilingMs * (0.5 + Math.random() / 2));
   }

@@ -34,7 +34,7 @@ export interface MasterStatus {
   readonly lastErrorAt: string | null;
   /**
    * The server's `maxmemory-policy`. With any value but `noeviction`, Redis can evict a held lock. Null if it is
-   * unknown: before the first connection, and if the server does not report it. Many hosted services evict by default.
+   * unknown: before the first connection, and if the server does not report it. See `allow_eviction`.
    */
   readonly maxmemoryPolicy: string | null;
 }

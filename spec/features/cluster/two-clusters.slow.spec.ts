@@ -1,14 +1,14 @@
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
 import { RedisCluster } from '../../support/cluster/RedisCluster';
-import { useLocks } from '../../support/locks';
+import { AS_DROP_IN, useLocks } from '../../support/locks';
 import { rejectionOf } from '../../support/waiting';
 
 describe('A call for one key inside a call of another instance', () => {
   const locks = useLocks();
   let clusters: readonly RedisCluster[] = [];
-  const open = (cluster: number, seed = 0): Promise<RedisLock> =>
-    locks.open({ connection: { cluster: `127.0.0.1:${clusters[cluster]?.nodes[seed]?.port}` } });
+  const open = (cluster: number, seed = 0, options = {}): Promise<RedisLock> =>
+    locks.open({ connection: { cluster: `127.0.0.1:${clusters[cluster]?.nodes[seed]?.port}` }, options });
 
   before(async () => {
     clusters = await Promise.all([0, 1].map(() => RedisCluster.start({ primaries: 2 })));
@@ -38,6 +38,6 @@ describe('A call for one key inside a call of another instance', () => {
     const outer = await open(1);
     for (const node of clusters[1]?.nodes ?? []) await node.command('ACL', 'SETUSER', 'default', '-info');
 
-    await expectDeadlock(outer, await open(1));
+    await expectDeadlock(outer, await open(1, 0, AS_DROP_IN));
   });
 });

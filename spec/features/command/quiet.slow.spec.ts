@@ -12,7 +12,7 @@ describe('The redlock command without a terminal', function () {
   const job = (key: string, ...flags: readonly string[]) => ['run', key, '--skip', ...flags, '--', 'true'];
 
   before(async () => {
-    const args = ['--maxmemory', '1gb', '--maxmemory-policy', 'volatile-lru', '--rename-command', 'CLIENT', ''];
+    const args = ['--maxmemory-policy', 'volatile-lru', '--rename-command', 'CLIENT', ''];
     servers = await Promise.all([1, 2, 3].map(() => RedisServer.start({ args })));
   });
   after(() => Promise.all(servers.map((server) => server.stop())));

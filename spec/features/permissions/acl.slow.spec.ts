@@ -21,8 +21,8 @@ const MINIMAL_RULES = [...KEYS, ...COMMANDS];
 const WARNS_ON_USE = '+client|kill';
 /** Without this permission, the lock works, and warns immediately. */
 const WARNS_AT_OPEN = '+client|id';
-/** Without the first of these, one warning explains the consequence. The other two are not needed. */
-const OPTIONAL = ['+info', '+client|info', '+script|load'];
+/** These permissions are not needed. */
+const OPTIONAL = ['+client|info', '+script|load'];
 /** These permissions are needed only after a master has lost its data. */
 const FOR_RECOVERY = ['+scan', '+getrange'];
 const FOR_RESTART_GUARD = ['~redlock:guard', '+hget', '+hmget', '+hset', '+time', ...FOR_RECOVERY];

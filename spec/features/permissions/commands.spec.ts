@@ -6,7 +6,7 @@ import { parseServerInfo, type ServerInfo } from '../../../lib/protocol/ServerIn
 import { withSubstituteRunId } from '../../../lib/master/substituteRunId';
 import { readGuardRecord } from '../../../lib/protocol/guardScripts';
 import { ownMembership } from '../../support/guardStates';
-import { addressesOf, collectWarnings, FAILING_OPEN, LONG, thrownBy, useLocks } from '../../support/locks';
+import { addressesOf, AS_DROP_IN, collectWarnings, FAILING_OPEN, LONG, thrownBy, useLocks } from '../../support/locks';
 import { untilReady } from '../../support/readiness';
 import { RedisServer } from '../../support/RedisServer';
 import { useSlowRecoveries } from '../../support/slowRecoveries';
@@ -52,7 +52,7 @@ describe('A server without one of the Redis commands', () => {
   }
 
   for (const [deployment, count, options, canPause] of [
-    ['several masters', 2, {}, true],
+    ['several masters', 2, AS_DROP_IN, true],
     ['one master', 1, {}, false],
     ['masters without a restart guard', 2, { restart_guard: 0 }, false],
   ] as const) {
@@ -66,6 +66,13 @@ describe('A server without one of the Redis commands', () => {
     });
   }
 
+  it('is refused without INFO as one of several masters', async () => {
+    const lock = create(addressesOf([await without('INFO'), await without('INFO')]));
+    const { message } = await thrownBy(lock.open('123'), ConnectionException, 'NO_QUORUM');
+
+    expect(message).to.include('unknown-command (several masters need INFO');
+  });
+
   for (const command of ['EVAL', 'TIME', 'HMGET', 'PTTL', 'SET']) {
     it(`is refused without ${command}, and the error names the command`, async () => {
       const lock = create(addressesOf([await without(command)]));
@@ -77,7 +84,7 @@ describe('A server without one of the Redis commands', () => {
 
   describe('that cannot report its run id', () => {
     it('is distinguished from other servers that cannot report theirs', async () => {
-      const lock = create(addressesOf([await without('INFO'), await without('INFO'), await without()]));
+      const lock = create(addressesOf([await without('INFO'), await without('INFO'), await without()]), AS_DROP_IN);
       await lock.open('123');
       await untilReady(lock);
       expect(await lock.tryAcquireLock('123', 'key', LONG)).to.equal(true);
@@ -86,13 +93,13 @@ describe('A server without one of the Redis commands', () => {
     it('is recognized when two addresses lead to it', async () => {
       const { port } = await without('INFO');
       const connections = ['127.0.0.1', 'localhost'].map((host) => ({ host, port }));
-      const lock = create(connections, FAILING_OPEN);
+      const lock = create(connections, { ...FAILING_OPEN, ...AS_DROP_IN });
       await thrownBy(lock.open('123'), ConfigException, 'DUPLICATE_MASTER');
     });
 
     it('has no vote after an empty restart until it has recovered', async () => {
       const nameless = await without('INFO');
-      const lock = create(addressesOf([nameless, await without(), await without()]));
+      const lock = create(addressesOf([nameless, await without(), await without()]), AS_DROP_IN);
       await lock.open('123');
       await untilReady(lock);
       await nameless.restartEmpty();

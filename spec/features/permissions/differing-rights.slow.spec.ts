@@ -6,7 +6,7 @@ import { ownersOf, seededBy, useClusters } from '../cluster/setup';
 import { serverAt, useServers } from '../../support/admission';
 import { ACL_FILE } from '../../support/aclFile';
 import { incarnationOf } from '../../support/guardRecords';
-import { addressesOf, collectWarnings, LONG, useLocks } from '../../support/locks';
+import { addressesOf, AS_DROP_IN, collectWarnings, LONG, useLocks } from '../../support/locks';
 import { ROOT } from '../../support/pages';
 import { isReady, untilReady } from '../../support/readiness';
 import { until } from '../../support/until';
@@ -58,7 +58,8 @@ describe('Two processes, of which one may not run', () => {
       const locks = useLocks();
       const servers = useServers(3, appWith(`-${command}`));
       const open = async (user: User): Promise<RedisLock> => {
-        const lock = await locks.open({ connections: connectionsAs(user, servers) }, collectWarnings([]));
+        const options = command === 'info' ? AS_DROP_IN : {};
+        const lock = await locks.open({ connections: connectionsAs(user, servers), options }, collectWarnings([]));
         await untilReady(lock);
         return lock;
       };
@@ -93,7 +94,7 @@ describe('Two processes, of which one may not run', () => {
       const cluster = await startCluster({ args: appWith('-info', '-scan') });
       const open = async (user: User): Promise<RedisLock> => {
         const connection = { ...seededBy(...cluster.nodes), ...credentialOf(user) };
-        const lock = await locks.open({ connection }, collectWarnings([]));
+        const lock = await locks.open({ connection, options: AS_DROP_IN }, collectWarnings([]));
         await untilReady(lock);
         return lock;
       };

@@ -12,7 +12,7 @@ import { WRITE_FENCING_TOKEN } from '../../../lib/protocol/fencing';
 import { untilReady } from '../../support/readiness';
 import { redisCli } from '../../support/redisCli';
 import { incarnationOf } from '../../support/guardRecords';
-import { addressesOf, collectWarnings, GENEROUS_TIMEOUTS, LONG, useLocks } from '../../support/locks';
+import { addressesOf, AS_DROP_IN, collectWarnings, GENEROUS_TIMEOUTS, LONG, useLocks } from '../../support/locks';
 import { RedisServer } from '../../support/RedisServer';
 import { TcpProxy } from '../../support/TcpProxy';
 import { PATIENT_MS, until } from '../../support/until';
@@ -135,7 +135,7 @@ describe('Masters with options.durable', function () {
     const credential = { username: 'app', password: 'secret' };
     const warnings: string[] = [];
     const service = await locks.open(
-      { connections, credential, options: { durable: true } },
+      { connections, credential, options: { ...AS_DROP_IN, durable: true } },
       collectWarnings(warnings),
     );
     await service.close(null);

@@ -15,6 +15,7 @@ const OTHER_RANGES: Readonly<Record<string, string>> = {
   key_prefix: 'any',
   owner: 'up to 100 letters, digits and `. _ - /`',
   durable: 'true or false',
+  allow_eviction: 'true or false',
   notify: 'true or false',
 };
 

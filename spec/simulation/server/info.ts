@@ -16,7 +16,7 @@ export function infoOf(server: SimulatedServer, isReplica: boolean): string {
     server_time_usec: Math.floor(clockMs * 1000),
     uptime_in_seconds: Math.floor(clockMs / 1000) - Math.floor(server.startClockMs / 1000),
     rdb_last_load_keys_loaded: Number(server.hasLoadedSnapshot),
-    maxmemory_policy: 'noeviction',
+    maxmemory_policy: server.evictionPolicy,
     aof_enabled: Number(hasAppendOnlyFile),
     role: isReplica || (node !== null && node.self.follows !== null) ? 'slave' : 'master',
     connected_slaves: hasReplica ? 1 : 0,

@@ -6,6 +6,7 @@ import { GUARD_KEY } from '../../../lib/protocol/constants';
 import type { Right } from '../../simulation/server/Rights';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import { statesOf } from '../../support/admission';
+import { AS_DROP_IN } from '../../support/locks';
 import { isReady } from '../../support/readiness';
 import { GUARD_MS, hasKey, restartEmpty, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';
 import { useWording } from '../../support/wording';
@@ -35,8 +36,12 @@ describe('A process with fewer rights', () => {
 
   const setRight = (right: Right, isGranted: boolean, servers: readonly SimulatedServer[] = masters.all): void =>
     servers.forEach(({ rights }) => rights.set('shop', right, isGranted));
-  const openShop = (keyPrefix = 'shop:'): Promise<RedisLock> =>
-    masters.open({ key_prefix: keyPrefix, logger: { warn: (text: string) => warnings.push(text) } }, 3, 'shop');
+  const openShop = (keyPrefix = 'shop:', options = {}): Promise<RedisLock> =>
+    masters.open(
+      { ...options, key_prefix: keyPrefix, logger: { warn: (text: string) => warnings.push(text) } },
+      3,
+      'shop',
+    );
 
   async function leaveOtherMarker(): Promise<void> {
     const billing = await masters.open({ key_prefix: 'billing:' });
@@ -51,9 +56,19 @@ describe('A process with fewer rights', () => {
   }
 
   describe('that lacks INFO', () => {
+    it('does without a master that denies it, until the right is granted', async () => {
+      setRight('info', false, [masters.at(0)]);
+      const shop = masters.create({ key_prefix: 'shop:', logger: { warn() {} } }, 3, 'shop');
+      await masters.run(shop.open());
+      expect(shop.getStatus().masters[0]?.lastError).to.include('ACL SETUSER shop +info');
+      setRight('info', true);
+
+      await masters.advanceUntil(() => isReady(shop));
+    });
+
     it('starts an incarnation after a flush that a process with INFO takes over', async () => {
       setRight('info', false);
-      const shop = await openShop();
+      const shop = await openShop('shop:', AS_DROP_IN);
       masters.at(0).flush();
       await masters.advance(GUARD_MS);
       const incarnations = masters.all.map(incarnationOn);
@@ -67,7 +82,7 @@ describe('A process with fewer rights', () => {
     for (const isGranted of [true, false]) {
       it(`kills its previous connection by address after that right is ${isGranted ? 'granted' : 'revoked'}`, async () => {
         setRight('info', !isGranted);
-        const shop = await openShop();
+        const shop = await openShop('shop:', AS_DROP_IN);
         setRight('info', isGranted);
         const receive = spy(masters.at(0), 'receive');
         masters.delayReplies(masters.at(0), SETTLING_MS);

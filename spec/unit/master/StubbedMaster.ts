@@ -33,7 +33,7 @@ class StubbedMaster {
   /** Answers all other commands. */
   readonly command: SinonStub = stub().resolves(1);
   readonly admit: SinonStub = stub().resolves('proof');
-  readonly scriptNeeds = { keyPrefix: '', usesGuard: true, hasProof: true, isNotifying: false };
+  readonly scriptNeeds = { keyPrefix: '', usesGuard: true, hasProof: true, requiresInfo: false, isNotifying: false };
   readonly checks: PermissionCheck[] = [];
   readonly warnings: string[] = [];
   readonly master: Master;

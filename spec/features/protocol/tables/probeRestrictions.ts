@@ -13,7 +13,7 @@ function probe(isNotifying: boolean): ScriptCall {
       probe: (_eval: string, source: string, numKeys: number, ...args: readonly string[]) =>
         run(defineScript(source), args.slice(0, numKeys), args.slice(numKeys)),
     };
-    const needs = { keyPrefix: 'locks:', usesGuard: true, hasProof: true, isNotifying };
+    const needs = { keyPrefix: 'locks:', usesGuard: true, hasProof: true, requiresInfo: true, isNotifying };
     return findRestrictions(connection as unknown as ServerConnection, parseServerInfo(null, 1, null), true, needs);
   });
 }

@@ -8,7 +8,7 @@ import { parseServerInfo } from '../../../../lib/protocol/ServerInfo';
 import { useWording } from '../../../support/wording';
 
 const expectWording = useWording(__filename);
-const NEEDS = { keyPrefix: '', usesGuard: false, hasProof: false, isNotifying: false };
+const NEEDS = { keyPrefix: '', usesGuard: false, hasProof: false, requiresInfo: false, isNotifying: false };
 const UNRESTRICTED = { isSharded: false, guard: false, channel: false, clock: false };
 
 describe('A server that restricts scripts', () => {
