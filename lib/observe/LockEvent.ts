@@ -33,7 +33,7 @@ interface MasterFields {
 /** Identifies a kind of warning, so that a listener does not have to match its text. */
 export interface WarningFields {
   /** `server-settings` is standing advice about a server, which every new process would repeat. */
-  readonly code: 'ttl-too-long' | 'ttl-too-short' | 'server-settings';
+  readonly code: 'ttl-too-short' | 'server-settings';
   /** The TTL that a warning about a TTL refers to. */
   readonly ttlMs?: number;
 }

@@ -12,31 +12,23 @@ const UNIT_HINT = 'Note that every TTL and timeout is in milliseconds';
 const isRunMarker = (keys: readonly string[]): boolean => keys.some((key) => key.endsWith(RUN_MARKER_SUFFIX));
 
 /**
- * A quarantine lasts for `restart_guard`. A lock with a longer TTL can still be held when a master that lost it votes
- * again. A single master is never quarantined, so there the limit matters only once more servers are added.
+ * A quarantine lasts for `restart_guard`, and only its holder writes a longer lock back to a master that has lost it. A
+ * kept lock has no holder.
  */
-export function warnIfTtlTooLong(
+export function warnIfKeptTooLong(
   { options, masterSet, observer }: WarningSession,
   context: ContextLike,
   ttlMs: number,
   keys: readonly string[],
 ): void {
   const { restartGuardMs } = options;
-  if (ttlMs <= restartGuardMs || restartGuardMs === 0) return;
   // The TTL of a run marker is the period of its job, so the caller could not follow this advice.
-  if (isRunMarker(keys)) return;
-  const problem = `A keepFor or TTL of ${ttlMs} ms is longer than options.restart_guard (${restartGuardMs} ms).`;
-  // A `keepFor` arrives here as the TTL of a last extension. Nothing renews it, so `autoRenew` is no remedy for it.
-  const advice =
-    'Instead of a long TTL, use a shorter one with autoRenew. ' +
-    'For a keepFor, or if you need this TTL, raise options.restart_guard to it in every process';
+  if (ttlMs <= restartGuardMs || restartGuardMs === 0 || masterSet.masters.length === 1 || isRunMarker(keys)) return;
   const message =
-    masterSet.masters.length === 1
-      ? `${problem} A lock with such a TTL stays taken for that long if its holder crashes. ` +
-        `${advice}, which ends this warning and keeps such locks safe if you add servers`
-      : `${problem} If most masters lose their data or the set of masters changes, the lock may be granted again ` +
-        `while it is held. ${advice}. New locks then stop for that long after most masters restart`;
-  observer.warnOnce(message, 'long ttl', context, { code: 'ttl-too-long', ttlMs });
+    `A keepFor of ${ttlMs} ms is longer than options.restart_guard (${restartGuardMs} ms). If most masters lose ` +
+    'their data, the lock may be granted again too soon. Raise options.restart_guard to it in every process. New ' +
+    'locks then stop for that long after most masters restart';
+  observer.warnOnce(message, 'long keepFor', context);
 }
 
 export function warnIfTtlTooShort(

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { Descriptor, oncePer, References, type RedisLock } from '../../../lib';
+import { Descriptor, type Lease, oncePer, References, type RedisLock } from '../../../lib';
 import { addressesOf, useLocks, useMasters } from '../../support/locks';
 import { useWording } from '../../support/wording';
 
@@ -53,31 +53,18 @@ describe('Warnings about a TTL', () => {
     expect(warnings[1]).to.match(/TTL.* 50000 ms/);
   });
 
-  it('cover a TTL above the restart guard', async () => {
-    const lock = await open({ node_timeout: 30_000, restart_guard: 40_000 });
-    await lock.acquireLock('123', 'short', 30_000);
-    for (const key of ['long', 'longer']) await lock.acquireLock('123', key, 60_000);
-
-    expect(warnings).to.have.length(2);
-    expectWording(warnings[1]).to.include('options.restart_guard (40000 ms)');
-  });
-
-  it('give the user of a single server a reason that applies to it', async () => {
-    const lock = await open({ restart_guard: 40_000, node_timeout: 30_000 }, addressesOf(masters).slice(0, 1));
-    await lock.acquireLock('123', 'long', 60_000);
-
-    expect(warnings).to.have.length(1);
-    expectWording(warnings).not.to.include('masters');
-  });
-
-  it('give advice that applies to a long keepFor, which is not renewed', async () => {
+  it('cover a keepFor above the restart guard on several masters, but no such TTL', async () => {
     for (const count of [1, masters.length]) {
-      const lock = await open({ restart_guard: 60_000 }, addressesOf(masters).slice(0, count));
-      const lease = await lock.mutex(`cooldown/${count}`, { ttl: 60_000 }).acquire();
-      await lease.release({ keepFor: 90_000 });
+      const lock = await open({ node_timeout: 30_000 }, addressesOf(masters).slice(0, count));
+      const acquire = (key: string): Promise<Lease> => lock.acquireLease(null, `${key}/${count}`, 300_000);
+      await (await (await acquire('within')).extend(400_000)).release({ keepFor: 60_000 });
+      expect(warnings).to.eql([]);
 
-      expect(warnings.at(-1)).to.match(/keepFor.* 90000 ms.*keepFor[^.]*options\.restart_guard/);
+      await (await acquire('beyond')).release({ keepFor: 90_000 });
+      expect(warnings).to.have.length(count === 1 ? 0 : 1);
     }
+
+    expectWording(warnings).to.include('90000 ms').and.include('options.restart_guard (60000 ms)');
   });
 
   it('are not logged for the short maxHold with which a test loses a memory lock', async () => {

@@ -13,6 +13,7 @@ import { type PermitLookup, readKey } from '../../../lib/protocol/readKey';
 import { type LockSource, readLocks } from '../../../lib/protocol/readLocks';
 import { DELETE_ORPHAN, encodeRelease, RELEASE, type ReleaseRequest } from '../../../lib/protocol/release';
 import { REPAIR } from '../../../lib/protocol/repair';
+import { checkLocks } from '../../../lib/protocol/checkLocks';
 import { encodeVerify, VERIFY } from '../../../lib/protocol/verify';
 import { encodeLeaveQueues, LEAVE_QUEUES } from '../../../lib/protocol/waitQueue';
 
@@ -65,6 +66,10 @@ export function releaseCall(request: ReleaseRequest): ScriptCall {
 
 export function verifyCall(keys: readonly string[], ...request: Required<Parameters<typeof encodeVerify>>): ScriptCall {
   return { script: VERIFY, keys, args: encodeVerify(...request), proof: '' };
+}
+
+export function checkLocksCall(...locks: Parameters<typeof checkLocks>[1]): ScriptCall {
+  return captureCall((run) => checkLocks(run, locks));
 }
 
 export function writeFencingTokenCall(

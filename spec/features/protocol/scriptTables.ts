@@ -5,6 +5,7 @@ import { ACQUIRE_PERMIT_ROWS } from './tables/acquirePermit';
 import { ACQUIRE_READER_ROWS } from './tables/acquireReader';
 import { ASSIGN_RUN_ID_ROWS } from './tables/assignRunId';
 import { CHECK_GUARD_WRITE_ROWS } from './tables/checkGuardWrite';
+import { CHECK_LOCKS_ROWS } from './tables/checkLocks';
 import { DELETE_ORPHAN_ROWS } from './tables/deleteOrphan';
 import { DELETE_PLAIN_KEYS_ROWS } from './tables/deletePlainKeys';
 import { EXTEND_ROWS } from './tables/extend';
@@ -35,6 +36,7 @@ export const TABLES: Readonly<Record<ScriptName, readonly Row[]>> = {
   leaveQueues: LEAVE_QUEUES_ROWS,
   repair: REPAIR_ROWS,
   verify: VERIFY_ROWS,
+  checkLocks: CHECK_LOCKS_ROWS,
   writeFencingToken: WRITE_FENCING_TOKEN_ROWS,
   mergeLocks: MERGE_LOCKS_ROWS,
   readLocks: READ_LOCKS_ROWS,

@@ -107,16 +107,16 @@ describe('The run marker of a job', () => {
         expect(await existsOnNone(masters, MARKER)).to.equal(true);
       });
 
-      it('causes no advice about a long TTL, which other locks still get', async () => {
+      it('causes no advice about a long keepFor, which other locks still get', async () => {
         const warnings: string[] = [];
         const lock = await locks.open(config(masters), collectWarnings(warnings));
-        const advice = (): readonly string[] => warnings.filter((warning) => warning.includes('autoRenew'));
+        const advice = (): readonly string[] => warnings.filter((warning) => warning.includes('keepFor'));
         await oncePer(lock.mutex('job'), HOUR_MS, () => 42, { retry });
         await oncePer(lock.readWriteLock('shared').read, HOUR_MS, () => 42, { retry });
         expect(advice()).to.deep.equal([]);
 
-        await oncePer(lock.mutex('long', { ttl: HOUR_MS }), HOUR_MS, () => 42, { retry });
-        expect(advice()).to.have.lengthOf(1);
+        await (await lock.mutex('long').acquire()).release({ keepFor: HOUR_MS });
+        expect(advice()).to.have.lengthOf(masters.length === 1 ? 0 : 1);
       });
     });
   }

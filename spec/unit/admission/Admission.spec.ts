@@ -19,7 +19,13 @@ class VotingMaster extends RecordKeeper {
 describe('The periodic check of a voting master', () => {
   const detectStall = stub<[], boolean>();
   const observer = { warnOnce: () => {}, warnAboutSettings: () => {} };
-  const owner = { isOnlyLooking: false, observer, onRestoringStopped: () => {}, detectStall };
+  const owner = {
+    isOnlyLooking: false,
+    observer,
+    onRestoringStopped: () => {},
+    locksLongerThan: () => [],
+    detectStall,
+  };
   let clock: SinonFakeTimers;
   let master: VotingMaster;
   let admission: Admission;

@@ -46,7 +46,8 @@ describe('A recovery', () => {
     store = new GuardStore(MEMBERSHIP, masters, false);
     warnings = [];
     const observer = { warnOnce: (message: string): void => void warnings.push(message), warnAboutSettings: () => {} };
-    recovery = new Recovery(masters, store, driftFactor, 0, { isOnlyLooking, onRestoringStopped: () => {}, observer });
+    const owner = { isOnlyLooking, onRestoringStopped: () => {}, locksLongerThan: () => [], observer };
+    recovery = new Recovery(masters, store, driftFactor, 0, owner);
   }
 
   beforeEach(() => {
