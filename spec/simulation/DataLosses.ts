@@ -1,5 +1,5 @@
 import { PLAIN, type Application } from './schedule/Application';
-import type { MasterFault } from './schedule/Schedule';
+import type { MasterFault, TotalLoss } from './schedule/Schedule';
 import type { MasterSet } from './server/MasterSet';
 import { parseMasterNumber } from './server/Servers';
 import type { SimulatedServer } from './server/SimulatedServer';
@@ -47,6 +47,22 @@ export class DataLosses {
       }
       if (cluster === null && environment.random.next() < GUEST_PROBABILITY) this.#startGuest(server);
     });
+  }
+
+  /** This is within the limits only if every client has seen the masters in use, and no new one starts meanwhile. */
+  loseAll({ data, intervalMs }: TotalLoss): void {
+    const { environment, servers, checker } = this.system;
+    checker.conditions.isFaultFree = false;
+    checker.conditions.hadOutage = true;
+    for (const [index, server] of servers.current.entries()) {
+      const how = data[index % data.length] ?? 'lost';
+      environment.schedule(environment.nowMs + index * intervalMs, () => {
+        this.#recordFailure(server, true);
+        if (how === 'flush') return server.flush();
+        server.crash();
+        server.start(how);
+      });
+    }
   }
 
   /** Records that a link is cut for this time. A master that lacks data may then find too few sources. */

@@ -70,7 +70,15 @@ export class SimulatedSystem {
     // With overlapping memberships, an application may have to wait for the restart guard even without a fault.
     const haveOneMembership = schedule.applications?.every(({ masters }) => masters === null) ?? true;
     const isNear = regions === undefined && schedule.latencyMs <= MAX_FAULT_FREE_LATENCY_MS;
-    this.checker.conditions.isFaultFree = isNear && haveOneMembership;
+    this.checker.conditions.isFaultFree = isNear && haveOneMembership && this.refusedUsers.length === 0;
+  }
+
+  /** The names of the ACL users for whom no master votes at the start, because they lack `INFO`. */
+  get refusedUsers(): readonly string[] {
+    const { applications = [] } = this.schedule;
+    return applications.flatMap(({ user, isDropIn }) =>
+      isDropIn !== true && user?.lacks.includes('info') ? user.name : [],
+    );
   }
 
   /** The current masters of every application that has been started. */

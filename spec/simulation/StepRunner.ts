@@ -87,6 +87,8 @@ export class StepRunner {
       case 'slow':
       case 'set-master-clock':
         return this.#injectMasterFault(step);
+      case 'lose-all':
+        return this.#losses.loseAll(step);
       case 'add-master':
       case 'remove-master':
       case 'replace-master':

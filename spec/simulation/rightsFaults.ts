@@ -1,12 +1,13 @@
 /** The deliberate faults that show when processes have different rights. See `deliberateFaults.ts`. */
 import { GuardStore } from '../../lib/admission/GuardStore';
 import { LockCopier } from '../../lib/admission/LockCopier';
+import { Handshake, type HandshakeOwner } from '../../lib/master/connection/Handshake';
 import type { ServerInfo } from '../../lib/protocol/ServerInfo';
 import type { DeliberateFault } from './deliberateFaults';
 import { acquire, later, methodOf, replace } from './faultTools';
 import { PLAIN } from './schedule/Application';
 import { betweenWorkloads } from './schedule/procedures';
-import { lacking } from './schedule/rights';
+import { lacking, refused } from './schedule/rights';
 
 function falsifyServer(facts: Partial<ServerInfo>): () => void {
   const refresh = methodOf(GuardStore.prototype, 'refresh');
@@ -41,6 +42,27 @@ export const RIGHTS_FAULTS: readonly DeliberateFault[] = [
       later(1000, acquire(1)),
     ],
     inject: () => falsifyServer({ startedAtS: 0 }),
+  },
+  {
+    name: 'a master that denies INFO votes',
+    leadsTo: ['two holders'],
+    ...THREE_MASTERS,
+    applications: [PLAIN, refused()],
+    steps: [
+      { afterMs: 0, kind: 'save', master: 0 },
+      { afterMs: 0, kind: 'foreign-lock', master: 2, key: 'a', ms: 300 },
+      acquire(0),
+      { afterMs: 100, kind: 'cut', client: 0, master: 0, ms: 3000 },
+      { afterMs: 0, kind: 'restart', master: 0, ms: 1, data: 'snapshot' },
+      later(1000, acquire(1)),
+    ],
+    inject: () => {
+      const run = methodOf(Handshake.prototype, 'run');
+      return replace(Handshake.prototype, 'run', function (this: Handshake, checkIdentity) {
+        Object.assign((Reflect.get(this, 'owner') as HandshakeOwner).scriptNeeds, { requiresInfo: false });
+        return run.call(this, checkIdentity);
+      });
+    },
   },
   {
     name: 'a process whose copy is denied keeps the claim',

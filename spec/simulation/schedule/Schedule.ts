@@ -63,6 +63,7 @@ export type Step = { readonly afterMs: number } & (
   | ProcessFault
   | LinkFault
   | MasterFault
+  | TotalLoss
   | MasterChange
   | OperatorStep
   | ClusterChange
@@ -204,6 +205,13 @@ export type MasterFault =
     }
   | { readonly kind: 'set-master-clock'; readonly master: number; readonly ms: number };
 
+/** All masters lose their data, one after another. The entries of `data` are dealt to them in turn. */
+export interface TotalLoss {
+  readonly kind: 'lose-all';
+  readonly data: readonly ('lost' | 'snapshot' | 'flush')[];
+  readonly intervalMs: number;
+}
+
 /** A change that an operator makes to the masters. */
 export type MasterChange =
   /** Changes the main membership, followed by a rolling restart of the clients. */
@@ -268,7 +276,7 @@ export type ForeignCommand =
   /** Writes a web session whose value resembles a lock token. The library must leave it alone. */
   | { readonly kind: 'foreign-session'; readonly master: number; readonly key: string };
 
-/** The restart guard, which is longer than every TTL in a schedule. */
+/** The restart guard, which is longer than every TTL in a schedule, except in the mix `long locks`. */
 export const GUARD_MS = 40_000;
 
 /** The kind of lock that a step asks for. A number stands for a semaphore with that many permits. */

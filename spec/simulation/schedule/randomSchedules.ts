@@ -3,6 +3,7 @@ import { clusterFaults, clusters } from './clusterSteps';
 import { deadlines } from './deadlines';
 import { heldLocks } from './heldLocks';
 import { largeSemaphores } from './largeSemaphores';
+import { longLocks } from './longLocks';
 import { loweredPermits } from './loweredPermits';
 import { SHARED } from './mixes';
 import { minorities } from './minorities';
@@ -11,7 +12,7 @@ import { procedures, roundTrips } from './procedures';
 import { queues } from './queues';
 import { recipes } from './recipes';
 import { regions } from './regions';
-import { differingRights, rightsAndProcedures } from './rights';
+import { differingRights, refusedUsers, rightsAndProcedures } from './rights';
 import { rollingCuts } from './rollingCuts';
 import type { Schedule } from './Schedule';
 import { shortProcesses } from './shortProcesses';
@@ -121,6 +122,8 @@ const MIXES = {
   'busy cluster': busyCluster,
   'differing rights': differingRights,
   'rights and procedures': rightsAndProcedures,
+  'refused users': refusedUsers,
+  'long locks': longLocks,
 };
 
 export type Mix = keyof typeof MIXES;

@@ -8,8 +8,10 @@ import { master, shortMs, step, type Weighted } from './steps';
 
 /** Schedules in which the processes have different rights, and an operator changes those rights while they run. */
 
+/** It uses the drop-in class, because it may lack `INFO` now or later, and must keep working then. */
 export const lacking = (lacks: readonly Right[], application = PLAIN): Application => ({
   ...application,
+  isDropIn: true,
   user: { name: `${application.keyPrefix}without-${lacks.join('-')}`, lacks },
 });
 
@@ -62,6 +64,14 @@ export const differingRights: fc.Arbitrary<Schedule> = fc.oneof(
   { weight: 3, arbitrary: sideBySide },
   { weight: 1, arbitrary: afterProcessesWithoutInfo },
 );
+
+/** No master votes for this application until its user is granted `INFO`. */
+export const refused = (application = PLAIN): Application => ({ ...lacking(['info'], application), isDropIn: false });
+
+const grantOfInfo = step('set-right', { client, right: fc.constant('info'), isGranted: fc.constant(true) });
+
+/** A process without `INFO` would overlook these losses, so it must get no lock while it lacks that right. */
+export const refusedUsers = visits([...hiddenLosses, { weight: 1, arbitrary: grantOfInfo }], [ADMIN, refused(SHOP)]);
 
 const operatorSteps = fc.oneof(
   changeOf(COMMANDS),
