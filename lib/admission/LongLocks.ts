@@ -8,23 +8,36 @@
  * The holder may be wrong, because nothing renews such a lock, or only rarely. If an operator has released it by force,
  * it must not come back, or it would block its key, and could cost the next holder its lock. So the holder first asks
  * all masters that it can reach whether the lock has ended. They may all have lost that knowledge, which is why it also
- * asks with each heartbeat.
+ * asks with its heartbeats.
  */
 import { majority } from '../config/majority';
 import type { Candidate } from '../master/Master';
 import { checkLocks, type LockFate } from '../protocol/checkLocks';
 import type { Incarnation } from '../protocol/guardRecord';
+import { DELETE_ORPHAN } from '../protocol/release';
 import type { AdmissionOwner, OwnLock } from './AdmissionOwner';
 import type { GuardReading } from './guardReading';
 import type { GuardStore } from './GuardStore';
 import type { LockCopier } from './LockCopier';
+import { blockingSetSize } from './membership';
 
 /** How many locks one script checks or writes. A larger page would delay the master's other clients. */
 const LOCKS_PER_PAGE = 150;
 
+/** How many locks each heartbeat checks. A process with more of them checks them in turns. */
+const LOCKS_PER_HEARTBEAT = 10 * LOCKS_PER_PAGE;
+
+/** How far the write-back to one incarnation has come. */
+interface Progress {
+  readonly incarnation: Incarnation;
+  /** The tokens that were left out, because their locks seemed to have ended. All others have been written. */
+  readonly skipped: ReadonlySet<string>;
+}
+
 export class LongLocks {
-  /** The incarnation of each master that has got all of our long locks. */
-  readonly #restored = new Map<Candidate, Incarnation>();
+  readonly #progress = new Map<Candidate, Progress>();
+  /** The position of the first lock that the next heartbeat checks. */
+  #nextToCheck = 0;
   #isVerifying = false;
 
   constructor(
@@ -33,60 +46,85 @@ export class LongLocks {
   ) {}
 
   /**
-   * Writes the long locks to a master that is not admitted. Like any copy, this only adds tokens. A lease that ends
-   * meanwhile leaves an orphan, which is deleted after the admission.
+   * Writes the long locks to a master that is not admitted. Like any copy, this only adds tokens.
    *
-   * It never rejects. The next call tries again after a failure, and also after a lock has seemed to have ended,
-   * because a waiter's attempt looks like a new holder for a moment.
+   * It never rejects. The next call tries again after a failure. It also looks again at a lock that has seemed to have
+   * ended, because a waiter's attempt looks like a new holder for a moment.
    *
    * @param peers the other masters that have just replied
    */
   async writeBack(candidate: GuardReading, peers: readonly GuardReading[], copier: LockCopier): Promise<void> {
-    const { master, guardState } = candidate;
     const { members, guardMs } = this.store.membership;
-    if (this.#restored.get(master) === guardState.incarnation) return;
+    const { incarnation } = candidate.guardState;
+    const progress = this.#progress.get(candidate.master);
+    const due = progress?.incarnation === incarnation ? progress.skipped : null;
     // A forced release has reached a quorum, so fewer masters than a majority may all have missed it.
-    if (1 + peers.length < majority(members.length)) return;
+    if (due?.size === 0 || 1 + peers.length < majority(members.length)) return;
 
-    const locks = this.owner.locksLongerThan(guardMs);
-    const ended = await findTokens(locks, [candidate, ...peers], (fate) => fate === 'ended');
+    const locks = this.owner.locksLongerThan(guardMs).filter(({ token }) => due?.has(token) ?? true);
+    const skipped = new Set((await countMasters(locks, [candidate, ...peers], (fate) => fate === 'ended')).keys());
     const { entryId } = this.store.copyScopeFor(candidate);
-    for (const page of pagesOf(locks.filter(({ token }) => !ended.has(token)))) {
-      if (!(await copier.writeUnclaimed(candidate, entryId, page).catch(() => false))) return;
+    for (const page of pagesOf(locks.filter(({ token }) => !skipped.has(token)))) {
+      const held = page.filter(({ source }) => !source.isReleased);
+      for (const lock of held) deleteAtRelease(candidate, lock);
+      if (!(await copier.writeUnclaimed(candidate, entryId, held).catch(() => false))) return;
     }
-    if (ended.size === 0) this.#restored.set(master, guardState.incarnation);
+    this.#progress.set(candidate.master, { incarnation, skipped });
   }
 
-  /** Verifies the lease of each long lock that one of these masters lacks. A lease that a quorum has lost then ends. */
+  /** Verifies the leases of long locks that so many of these masters lack that they may be lost. A lost lease ends. */
   async verify(masters: readonly GuardReading[]): Promise<void> {
     // Verifications have a low priority, and must not pile up while they wait.
     if (this.#isVerifying) return;
     this.#isVerifying = true;
-    const locks = this.owner.locksLongerThan(this.store.membership.guardMs);
-    const doubtful = await findTokens(locks, masters, (fate) => fate !== 'held');
-    const leases = new Set(locks.filter(({ token }) => doubtful.has(token)).map(({ lease }) => lease));
-    await Promise.all([...leases].map((lease) => lease.verify()));
+    const { members, guardMs } = this.store.membership;
+    const all = this.owner.locksLongerThan(guardMs);
+    const first = this.#nextToCheck < all.length ? this.#nextToCheck : 0;
+    this.#nextToCheck = first + LOCKS_PER_HEARTBEAT;
+    const locks = all.slice(first, this.#nextToCheck);
+
+    const lacking = await countMasters(locks, masters, (fate) => fate !== 'held');
+    const doubtful = locks.filter(({ token }) => (lacking.get(token) ?? 0) >= blockingSetSize(members.length));
+    await Promise.all([...new Set(doubtful.map(({ lease }) => lease))].map((lease) => lease.verify()));
     this.#isVerifying = false;
   }
 }
 
-/** The tokens of the locks whose fate matches on any of their keys and masters. A master that fails says nothing. */
-async function findTokens(
+/**
+ * A master in quarantine refuses a release, which becomes an orphan that is deleted after the admission. A job that
+ * ends meanwhile does not live that long, and what it has written back would block its key for the rest of the TTL. So
+ * the release also deletes that token at once, without an admission proof, and without a vote.
+ */
+function deleteAtRelease(candidate: GuardReading, { token, source }: OwnLock): void {
+  source.onceReleased(candidate.master, () => {
+    const { kind } = candidate.master.state;
+    // Any other master may yet run the release, which must find its token.
+    const refusesRelease = kind === 'quarantined' || kind === 'recovering';
+    if (!refusesRelease || !source.isReleasedEverywhere || source.keptUntilMs > performance.now()) return;
+    candidate.runScript(DELETE_ORPHAN, source.keys, [token, '']).catch(() => {});
+  });
+}
+
+/** For each token, on how many masters the fate of one of its keys matches. A master that fails says nothing more. */
+async function countMasters(
   locks: readonly OwnLock[],
   masters: readonly GuardReading[],
   matches: (fate: LockFate) => boolean,
-): Promise<ReadonlySet<string>> {
-  const tokens = new Set<string>();
+): Promise<ReadonlyMap<string, number>> {
+  const counts = new Map<string, number>();
   const ask = async ({ runScript }: GuardReading): Promise<void> => {
+    const counted = new Set<string>();
     for (const page of pagesOf(locks)) {
       const fates = await checkLocks(runScript, page);
       for (const [index, { token }] of page.entries()) {
-        if (matches(fates[index] as LockFate)) tokens.add(token);
+        if (!matches(fates[index] as LockFate) || counted.has(token)) continue;
+        counted.add(token);
+        counts.set(token, (counts.get(token) ?? 0) + 1);
       }
     }
   };
   await Promise.allSettled(masters.map(ask));
-  return tokens;
+  return counts;
 }
 
 function* pagesOf(locks: readonly OwnLock[]): Generator<readonly OwnLock[], void> {

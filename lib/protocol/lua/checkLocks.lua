@@ -15,7 +15,6 @@
 
   docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
-include('findLock')
 include('revocations')
 include('tokenList')
 
@@ -23,31 +22,47 @@ local function timestampOf(token)
   return string.sub(token, #token - TIMESTAMP_LENGTH + 1)
 end
 
-local function succeeds(other, token)
-  if isReaderToken(other) and isReaderToken(token) then return false end
-  return timestampOf(other) >= timestampOf(token)
-end
-
-local function isTakenOver(key, token)
+-- Returns the key's holders as a list of tokens, which is empty if it is free, or nil if it has other data.
+local function readList(key)
   local value = redis.pcall('get', key)
-  if type(value) == 'table' then return true end
-  if not value or isReservation(value) then return false end
-  if isToken(value) then return succeeds(value, token) end
-  if not isTokenList(value) then return true end
+  if type(value) == 'table' then return nil end
+  if not value or isReservation(value) then return '' end
+  if isToken(value) then return listEntry(value, nowMs() + 1) end
+  return isTokenList(value) and value or nil
+end
 
-  local hasSuccessor = false
-  forEachToken(value, function(other, expiryMs)
-    if expiryMs > nowMs() and succeeds(other, token) then hasSuccessor = true end
+local function hasLiveToken(list, token)
+  local start = string.find(list, token .. '@', 1, true)
+  return start and parseEntry(list, start) > nowMs()
+end
+
+-- When the latest live holder of a list acquired its lock, and the latest one that is no reader; empty for none.
+local function latestAcquires(list)
+  local latest = { any = '', exclusive = '' }
+  forEachToken(list, function(token, expiryMs)
+    if expiryMs <= nowMs() then return end
+    local timestamp = timestampOf(token)
+    if timestamp > latest.any then latest.any = timestamp end
+    if timestamp > latest.exclusive and not isReaderToken(token) then latest.exclusive = timestamp end
   end)
-  return hasSuccessor
+  return latest
 end
 
-local function stateOf(key, token)
+-- A thousand readers may share a key, which must not be read and parsed again for each of them.
+local keys = {}
+
+local function fateOf(key, token)
   if isRevoked(key, token) then return 'ended' end
-  if findLock(key, { token }) ~= 'gone' then return 'held' end
-  return isTakenOver(key, token) and 'ended' or 'missing'
+  keys[key] = keys[key] or { list = readList(key) }
+  local known = keys[key]
+  if not known.list then return 'ended' end
+  if hasLiveToken(known.list, token) then return 'held' end
+
+  known.latest = known.latest or latestAcquires(known.list)
+  local rivalAt = isReaderToken(token) and known.latest.exclusive or known.latest.any
+  return rivalAt >= timestampOf(token) and 'ended' or 'missing'
 end
 
-local states = {}
-for i, key in ipairs(KEYS) do states[i] = stateOf(key, ARGV[i]) end
-return states
+local fates = {}
+for i, key in ipairs(KEYS) do fates[i] = fateOf(key, ARGV[i]) end
+return fates

@@ -67,6 +67,15 @@ describe('Warnings about a TTL', () => {
     expectWording(warnings).to.include('90000 ms').and.include('options.restart_guard (60000 ms)');
   });
 
+  it('cover a hand-over that can outlast the restart guard', async () => {
+    const lock = await open({ node_timeout: 30_000 });
+    (await lock.acquireLease(null, 'within', 60_000)).handOver();
+    expect(warnings).to.eql([]);
+
+    (await lock.acquireLease(null, 'beyond', 300_000)).handOver();
+    expect(warnings.join()).to.include('options.restart_guard (60000 ms)');
+  });
+
   it('are not logged for the short maxHold with which a test loses a memory lock', async () => {
     const lock = await open({}, ['memory://ttl-warnings']);
     await lock.mutex('key', { maxHold: 900, timeout: 60_000 }).acquire();

@@ -2,12 +2,15 @@ import { expect } from 'chai';
 import { spy, stub } from 'sinon';
 import type { Lease, RedisLock } from '../../../lib';
 import { LockCopier } from '../../../lib/admission/LockCopier';
+import { heartbeatIntervalMs } from '../../../lib/admission/membership';
 import { CHECK_LOCKS } from '../../../lib/protocol/checkLocks';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import { isReady } from '../../support/readiness';
 import { GUARD_MS, hasKey, restartEmpty, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';
 
 const TTL_MS = 5 * GUARD_MS;
+
+const keysOf = (name: string, count: number): string[] => Array.from({ length: count }, (_, n) => `${name} ${n}`);
 
 function restartWithData(server: SimulatedServer): void {
   server.crash();
@@ -55,7 +58,7 @@ describe('A lock whose TTL exceeds the restart guard', () => {
   });
 
   it('is written back together with hundreds of others, once to each master', async () => {
-    const keys = Array.from({ length: 450 }, (_, index) => `key ${index}`);
+    const keys = keysOf('key', 450);
     await masters.run(Promise.all(keys.map((key) => holder.acquireLease(null, key, TTL_MS))));
     const write = spy(LockCopier.prototype, 'writeUnclaimed');
     masters.all.forEach(restartEmpty);
@@ -92,21 +95,59 @@ describe('A lock whose TTL exceeds the restart guard', () => {
 
   it('is written back after a key that looked like a new holder has expired', async () => {
     await acquire(holder);
+    await acquire(holder, 'other');
+    const write = spy(LockCopier.prototype, 'writeUnclaimed');
     masters.all.forEach(restartEmpty);
     masters.at(0).keyspace.set('key', 'of another library', masters.at(0).clockMs() + SETTLING_MS);
-    await waitOutQuarantine();
+    await waitOutQuarantine().finally(() => write.restore());
 
     expect(await isFree()).to.equal(false);
+    expect(write.args.flatMap(([, , locks]) => locks)).to.have.lengthOf(2 * 3);
   });
 
-  it('is free after the quarantine if its holder has released it meanwhile', async () => {
+  it('is free after the quarantine if its holder has released it meanwhile, and has exited', async () => {
+    const lease = await acquire(holder, ['key', 'other']);
+    masters.all.forEach(restartEmpty);
+    await masters.advance(SETTLING_MS);
+    await masters.run(lease.release());
+    await masters.run(holder.close(null));
+    await masters.advanceUntil(() => isReady(rival), 2 * GUARD_MS);
+
+    expect([await isFree(), await isFree('other')]).to.deep.equal([true, true]);
+  });
+
+  it('is not written if it is released while the masters are asked about it', async () => {
+    const lease = await acquire(holder);
+    const receive = spy(masters.at(0), 'receive');
+    masters.all.forEach(restartEmpty);
+    await masters.advanceUntil(() => receive.args.some(([, text]) => text.includes(CHECK_LOCKS.sha)));
+    await masters.run(lease.release());
+    await masters.advance(SETTLING_MS);
+
+    expect(masters.all.filter((server) => hasKey(server, 'key'))).to.have.lengthOf(0);
+  });
+
+  for (const [how, leave] of [
+    ['kept', (lease: Lease) => lease.release({ keepFor: TTL_MS })],
+    ['handed over', (lease: Lease) => Promise.resolve(lease.handOver())],
+  ] as const) {
+    it(`stays if it is ${how} after it has been written back`, async () => {
+      const lease = await acquire(holder);
+      masters.all.forEach(restartEmpty);
+      await masters.advance(SETTLING_MS);
+      await masters.run<unknown>(leave(lease));
+      await waitOutQuarantine();
+
+      expect(await isFree()).to.equal(false);
+    });
+  }
+
+  it('is released as usual after the quarantine', async () => {
     const lease = await acquire(holder);
     masters.all.forEach(restartEmpty);
-    await masters.advanceUntil(() => masters.all.every((server) => hasKey(server, 'key')));
-    await masters.run(lease.release());
     await waitOutQuarantine();
 
-    expect(await isFree()).to.equal(true);
+    expect((await masters.run(lease.release())).kind).to.equal('released');
   });
 
   for (const emptyCount of [0, 1, 2]) {
@@ -155,14 +196,30 @@ describe('A lock whose TTL exceeds the restart guard', () => {
     expect([hasKey(masters.at(0), 'key'), write.called]).to.deep.equal([true, false]);
   });
 
-  it('is verified only while a master lacks it, and only once at a time', async () => {
-    const verify = stub(await acquire(holder), 'verify').returns(new Promise(() => {}));
+  it('is verified only while too few masters have it, and only once at a time', async () => {
+    const verify = stub(await acquire(holder, ['key', 'other']), 'verify').returns(new Promise(() => {}));
+    for (const key of ['key', 'other']) masters.at(0).keyspace.delete(key);
     await masters.advance(GUARD_MS);
     expect(verify.callCount).to.equal(0);
 
-    masters.at(0).keyspace.delete('key');
+    masters.at(1).keyspace.delete('key');
     await masters.advance(GUARD_MS);
     expect(verify.callCount).to.equal(1);
+  });
+
+  it('waits for its turn to be checked behind thousands of others', async () => {
+    for (const name of ['a', 'b', 'c']) await acquire(holder, keysOf(name, 500));
+    const { signal } = await acquire(holder);
+    deleteKey();
+    const receive = spy(masters.at(0), 'receive');
+    const heartbeatMs = heartbeatIntervalMs(GUARD_MS);
+    await masters.advanceUntil(() => signal.aborted, 3 * heartbeatMs);
+    receive.resetHistory();
+    await acquire(holder, 'another');
+    await masters.advance(4 * heartbeatMs);
+
+    // Two of these heartbeats check ten pages each, and the other two check one.
+    expect(receive.args.filter(([, text]) => text.includes(CHECK_LOCKS.sha)).length).to.be.within(12, 32);
   });
 
   it('is reported lost soon after it is deleted, and so stays away if all masters then lose their data', async () => {
