@@ -72,8 +72,7 @@ export class Calls {
 
   mayThrow(call: Call, error: unknown): boolean {
     const isWaiting = call.holder === undefined;
-    // A holder gets further locks during a drain.
-    if (isLockError(error, 'NOT_OPENED')) return call.hasMetClose && passedHolderOf(call)?.isHeld() !== true;
+    if (isLockError(error, 'NOT_OPENED')) return call.hasMetClose && !this.#isServedByDrain(call);
     if (isLockError(error, 'CLOSED')) return call.hasMetClose;
     if (isLockError(error, 'LOCK_TIMEOUT')) return isWaiting && this.#mayBeRefused(call);
     if (isLockError(error, 'DEADLOCK')) return isWaiting && this.#competitorsOf(call).length > 0 && !mustReenter(call);
@@ -102,6 +101,11 @@ export class Calls {
   /** Whether the call's lock may end before its holder gives it up. */
   mayLoseLock(call: Call, { isRenewed, isNested }: Holder): boolean {
     return !isRenewed || isNested || call.hasMetClose || this.#wasBlocked(call);
+  }
+
+  /** A holder gets further locks for as long as `close` waits for it. Its lease may stay valid for longer. */
+  #isServedByDrain(call: Call): boolean {
+    return passedHolderOf(call)?.isHeld() === true && this.world.nowMs < call.releaseByMs;
   }
 
   #mayReportLoss(call: Call): boolean {
