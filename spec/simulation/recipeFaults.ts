@@ -60,12 +60,10 @@ export const RECIPE_FAULTS: readonly DeliberateFault[] = [
     leadsTo: ['two leaders'],
     steps: [campaign(0), later(100, campaign(1)), ...cutOff(0, 5000)],
     inject: () => {
-      const withLock = methodOf(Locker.prototype, 'withLock') as WithLock;
-      const everlasting = { signal: new AbortController().signal, remaining: () => 3_600_000, error: null };
-      return replaceWithLock(function (work, options) {
-        const useLease = (lease: Lease): Lease =>
-          lease.keys.includes(LEADER_KEY) ? (everlasting as unknown as Lease) : lease;
-        return withLock.call(this, (lease) => work(useLease(lease)), options);
+      const everlasting = { signal: { value: new AbortController().signal }, remaining: { value: () => 3_600_000 } };
+      return changeAcquire(async (acquiring) => {
+        const lease = await acquiring;
+        return lease.keys.includes(LEADER_KEY) ? Object.defineProperties(lease, everlasting) : lease;
       });
     },
   },
@@ -90,7 +88,7 @@ export const RECIPE_FAULTS: readonly DeliberateFault[] = [
     leadsTo: ['no leader'],
     steps: [campaign(0), later(100, campaign(1)), ...cutOff(0, 5000), ...cutOff(1, 5000)],
     settings: { outageTimeoutMs: 0 },
-    inject: hangAfterFailedAttempt,
+    inject: () => changeAcquire((acquiring) => acquiring.catch(() => new Promise(() => {}))),
   },
   {
     name: 'a computation takes only a read lock',
@@ -137,7 +135,7 @@ export const RECIPE_FAULTS: readonly DeliberateFault[] = [
 
 type WithLock = (this: Locker, work: (lease: Lease) => unknown, options: unknown) => Promise<unknown>;
 
-/** `oncePer` and `campaign` are plain functions, which cannot be replaced. Both make each attempt with `withLock`. */
+/** `oncePer` is a plain function, which cannot be replaced. It makes each attempt with `withLock`. */
 function replaceWithLock(replacement: WithLock): () => void {
   return replace(Locker.prototype as { withLock: unknown }, 'withLock', replacement);
 }
@@ -146,6 +144,15 @@ function hangAfterFailedAttempt(): () => void {
   const withLock = methodOf(Locker.prototype, 'withLock') as WithLock;
   return replaceWithLock(function (work, options) {
     return withLock.call(this, work, options).catch(() => new Promise(() => {}));
+  });
+}
+
+/** `campaign` cannot be replaced either. It makes each attempt with `acquire`. */
+function changeAcquire(change: (acquiring: Promise<Lease>) => Promise<Lease>): () => void {
+  const locker = Locker.prototype as { acquire: (this: Locker, options: unknown) => Promise<Lease> };
+  const acquire = methodOf(locker, 'acquire');
+  return replace(locker, 'acquire', function (options) {
+    return change(acquire.call(this, options));
   });
 }
 
