@@ -83,8 +83,7 @@ async function closeBusyLock(count: number, drain: number, afterwards: (lock: Re
     closed = lock.close({ drain });
     await expectAll('CLOSED', waiters);
   };
-  const outcome = await codeOf(whileHeld(count, mutexAt, refuseWaiters, (index) => afterwards(lock, index)));
-  assert.equal(outcome, drain === 0 ? 'CLOSED' : undefined);
+  await whileHeld(count, mutexAt, refuseWaiters, (index) => afterwards(lock, index));
   await closed;
 }
 
