@@ -3,8 +3,8 @@ import { MemoryServer } from './MemoryServer';
 
 /**
  * Deletes every lock on every `memory://` URI. Call it between tests, after closing their `RedisLock` instances. It
- * removes what `close` leaves behind: the run markers of `oncePer`, and locks that were handed over or released with
- * `keepFor`.
+ * removes what `close` leaves behind: locks that were not released, the run markers of `oncePer`, and locks that were
+ * handed over or released with `keepFor`.
  */
 export function resetMemoryLocks(): void {
   MemoryServer.deleteAllLocks();
