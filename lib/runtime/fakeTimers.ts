@@ -29,6 +29,15 @@ export function isImmediateReal(): boolean {
   return installed?.name === 'setImmediate' && (installed.clock ?? installed.mock ?? installed.restore) === undefined;
 }
 
+/**
+ * Whether `setTimeout` has the marks of a fake, whenever that was installed. Unlike {@link areTimersReal}, it does not
+ * suspect the wrapper of a monitoring agent. The fake of node:test is a bound private method.
+ */
+export function isTimeoutFake(): boolean {
+  const installed = setTimeout as Partial<Record<'name' | 'clock' | 'mock', unknown>>;
+  return (installed.clock ?? installed.mock) !== undefined || String(installed.name).startsWith('bound #');
+}
+
 /** Whether `startedBy` is Node's own `setTimeout`, and is still installed. */
 export function areTimersNative(startedBy: typeof setTimeout): boolean {
   return startedBy === nativeSetTimeout && areTimersReal();

@@ -6,14 +6,14 @@
 
 import {
   areTimersNative,
-  areTimersReal,
   isFromRemovedFakeTimers,
   isImmediateReal,
+  isTimeoutFake,
   timerGeneration,
 } from './fakeTimers';
 
 /** False under fake timers, where a wait that only a timer can end would hang the application's test. */
-export const doTimersFire = (): boolean => areTimersReal() && isImmediateReal();
+export const doTimersFire = (): boolean => !isTimeoutFake() && isImmediateReal();
 
 /** Remembers which timer functions were installed when an operation began. */
 export class TimerOrigin {
