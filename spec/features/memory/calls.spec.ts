@@ -6,3 +6,4 @@ describeInMemory('arguments/unusable-arguments.spec.ts');
 describeInMemory('arguments/inherited-options.spec.ts');
 describeInMemory('arguments/misread-context.spec.ts');
 describeInMemory('nesting/forms.spec.ts');
+describeInMemory('nesting/close-nested.spec.ts');
