@@ -10,7 +10,7 @@ import type { IReferences } from '../contract/References';
 import type { Operation } from '../observe/LockEvent';
 import { startCounters } from '../observe/metrics';
 import { Observer } from '../observe/Observer';
-import { checkOpenContext } from './arguments/openAndClose';
+import { checkOpenArguments } from './arguments/openAndClose';
 import { reportingFailure, type ObservedLock } from './failures';
 import { afterRecovery } from './session/afterRecovery';
 import { Lifecycle, type LifecycleOwner } from './session/Lifecycle';
@@ -70,11 +70,11 @@ export class LockState {
     return reportingFailure(this.#lock, operation, null, call);
   }
 
-  open(context: ContextLike): Promise<void> {
+  open(context: ContextLike, extraArguments: readonly unknown[]): Promise<void> {
     const isOnDemand = this.#isOpeningOnDemand;
     this.#isOpeningOnDemand = false;
     // The library's own `open` gets the context of a call, which the application cannot have meant as a setting.
-    if (!isOnDemand) checkOpenContext(context);
+    if (!isOnDemand) checkOpenArguments([context, ...extraArguments]);
     const open = (): Promise<void> => this.lifecycle.open(context);
     return isOnDemand ? open() : reportingFailure(this.#lock, 'open', context, open);
   }

@@ -69,7 +69,7 @@ export function parseListOptions(args: readonly unknown[]): string {
   const options = (args[0] ?? {}) as { readonly pattern?: string | null };
   if (args.length > 1 || !isPlainObject(options) || Object.keys(options).some((name) => name !== 'pattern'))
     throw badCall(null, 'list() takes no context, and pattern is its only option: write list({ pattern })');
-  const pattern = (options.pattern ?? '*') as string;
+  const pattern = options.pattern ?? '*';
   checkKeys(null, [pattern]);
   return pattern;
 }

@@ -13,8 +13,8 @@ import { isAbortSignal } from './checkOptions';
 const MAX_EXIT_CODE = 255;
 
 /** @throws BAD_OPTION */
-export function checkOpenContext(context: unknown): void {
-  if (typeof context !== 'number' && !limitsWait(context)) return;
+export function checkOpenArguments(args: readonly unknown[]): void {
+  if (!args.some((argument) => typeof argument === 'number' || limitsWait(argument))) return;
   throw badOptionError(
     null,
     'open() takes only a trace id or a context. Set options.connect_timeout to limit it, or call close() to cancel it',

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util';
 import { expect } from 'chai';
 import { ConfigException } from 'pip-services4-commons-node';
-import { Context, oncePer, type RedisLock } from '../../../lib';
+import { Context, oncePer, type RedisLock, singleFlight } from '../../../lib';
 import { LONG, thrownBy, useLocks, useMasters } from '../../support/locks';
 
 /** For values that only JavaScript callers can pass. */
@@ -19,6 +19,7 @@ describe('An argument that a call cannot use', () => {
     (await thrownBy(call, ConfigException, 'BAD_OPTION')).message;
   const { signal } = new AbortController();
   const work = (): string => 'done';
+  const FLIGHT = { get: () => null, compute: work };
 
   const calls: readonly (readonly [call: string, argument: string, (lock: RedisLock) => Promise<unknown>])[] = [
     ['acquire', 'a Map', (lock) => lock.mutex('key').acquire(untyped(new Map([['ttl', 5000]])))],
@@ -39,6 +40,10 @@ describe('An argument that a call cannot use', () => {
     ['acquireLease', 'a trailing signal', (lock) => apply(lock, 'acquireLease', null, 'key', LONG, {}, signal)],
     ['tryAcquireLease', 'a trailing timeout', (lock) => apply(lock, 'tryAcquireLease', null, 'key', LONG, {}, 5000)],
     ['tryAcquireLock', 'a timeout', (lock) => apply(lock, 'tryAcquireLock', null, 'key', LONG, 5000)],
+    ['mutex', 'a trailing signal', async (lock) => apply(lock, 'mutex', 'key', {}, signal)],
+    ['semaphore', 'a trailing signal', async (lock) => apply(lock, 'semaphore', 'key', 2, {}, signal)],
+    ['readWriteLock', 'a trailing signal', async (lock) => apply(lock, 'readWriteLock', 'key', {}, signal)],
+    ['flight', 'a trailing signal', (lock) => apply({ flight: singleFlight(lock) }, 'flight', 'key', FLIGHT, signal)],
     ['release', 'a number', async (lock) => (await lock.mutex('key').acquire()).release(untyped(5000))],
   ];
   for (const [name, argument, call] of calls) {
@@ -55,6 +60,7 @@ describe('An argument that a call cannot use', () => {
       const lock = create();
 
       expect(await refusalOf(lock.open(untyped(argument)))).to.include('connect_timeout');
+      expect(await refusalOf(apply(lock, 'open', null, argument))).to.include('connect_timeout');
       expect(lock.isOpen()).to.equal(false);
     });
   }

@@ -1,6 +1,6 @@
 /** The synchronous callback of another call can block the event loop between a grant and the start of its work. */
 import { expect } from 'chai';
-import { spy } from 'sinon';
+import { type SinonSpy, spy } from 'sinon';
 import { campaign, oncePer, RedisLock, resetMemoryLocks, singleFlight } from '../../../lib';
 import { GUARD_MS, useVirtualMasters } from '../../support/virtualMasters';
 import { rejectionOf } from '../../support/waiting';
@@ -11,7 +11,7 @@ for (const isInMemory of [false, true]) {
   describe(`If a lease ${isInMemory ? 'in memory' : 'on three masters'} expires before its work has started,`, () => {
     const masters = useVirtualMasters();
     let lock: RedisLock;
-    let work: ReturnType<typeof spy<() => string>>;
+    let work: SinonSpy<[], string>;
     /** How many more grants pass before the one after which the process is blocked. */
     let grantsToSkip: number;
 
