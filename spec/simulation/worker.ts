@@ -1,7 +1,7 @@
-import { replacePlatform } from './replacePlatform';
 import { DELIBERATE_FAULTS, scheduleFor, type DeliberateFault } from './deliberateFaults';
 import { EXEMPTION_CASES } from './exemptionCases';
 import { findViolation, shrinkViolation, textOf } from './findViolation';
+import { replacePlatform } from './replacePlatform';
 import type { WorkerMessage } from './runWorker';
 import { MIX_NAMES, randomSchedule, type Mix } from './schedule/randomSchedules';
 import { REGRESSIONS } from './schedule/regressions';
