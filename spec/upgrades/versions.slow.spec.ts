@@ -56,7 +56,7 @@ describe('Processes of this version and of the last release', function () {
       await holder.acquireLock(null, 'key', LONG);
       const waiting = other.acquireLock(null, 'key', LONG, LONG);
       await until(
-        async () => (await holder.inspect(null, 'key')).waiters.length === 1,
+        async () => (await holder.inspect('key')).waiters.length === 1,
         'the other process is waiting',
         PATIENT_MS,
       );

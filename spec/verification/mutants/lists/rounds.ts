@@ -125,8 +125,8 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
   {
     bug: 'the expiry of a drop-in lease deletes a lock that another process has extended',
     file: 'lib/lease/QuorumLease.ts',
-    text: 'leasesWithSharedToken.has(this)',
-    replacement: 'false',
+    text: 'leasesWithSharedToken.has(this) ? null',
+    replacement: 'false ? null',
     spec: 'spec/unit/lease/otherProcesses.spec.ts',
     title: 'stays when the lease of the drop-in class expires',
   },
