@@ -9,12 +9,14 @@ describe('A holder that needs a further lock when close tells it to stop', () =>
   const open = useLocks().opener(useMasters(1), { logger: { warn() {} } });
 
   it('stops waiting at once, and so releases its own lock', async () => {
-    const [lock, other] = [await open(), await open()];
+    const warnings: string[] = [];
+    const [lock, other] = [await open({ logger: { warn: (text: string) => warnings.push(text) } }), await open()];
     await other.mutex('inner').acquire();
     const call = lock.mutex('outer').withLock((within) => lock.mutex('inner').acquire({ within, timeout: LONG }));
     await until(() => lock.getStatus().waits.some(({ keys }) => keys.includes('inner')), 'the nested call waits');
     await Promise.all([lock.close(), thrownBy(call, InvalidStateException, 'CLOSED')]);
 
+    expect(warnings.filter((text) => text.includes('close()'))).to.eql([]);
     expect(await other.mutex('outer').tryAcquire()).not.to.equal(null);
   });
 
@@ -32,6 +34,7 @@ describe('A holder that needs a further lock when close tells it to stop', () =>
     finished.open();
     await closed;
 
-    expect([await job, await oncePer(other.mutex('job'), LONG, work)]).to.eql(['done', null]);
+    expect(await job).to.equal('done');
+    expect((await other.list()).map(({ key }) => key)).to.eql(['job redlock:once']);
   });
 });

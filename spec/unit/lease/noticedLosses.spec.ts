@@ -151,8 +151,10 @@ describe('The loss of a lock', () => {
   });
 });
 
-describe('The NO_QUORUM of releaseLock', () => {
+describe('The NO_QUORUM that releaseLock reports', () => {
   const masters = useVirtualMasters();
+  const sandbox = createSandbox();
+  afterEach(() => sandbox.restore());
 
   for (const [fault, kind, answer] of [
     ['crash', 'unreachable', 'not waited for'],
@@ -164,7 +166,9 @@ describe('The NO_QUORUM of releaseLock', () => {
       await masters.advance(50);
       for (const server of masters.all.slice(1)) server[fault](SETTLING_MS);
       await masters.advance(50);
-      const error = (await masters.run(rejectionOf(lock.releaseLock(null, 'key')))) as Error;
+      const emit = sandbox.spy(Observer.prototype, 'emit');
+      await masters.run(lock.releaseLock(null, 'key'));
+      const [error] = emit.args.flatMap(([event]) => (event.kind === 'failed' ? [event.error] : []));
 
       expect(error).to.include({ code: 'NO_QUORUM' }).and.to.have.nested.property('cause.kind', kind);
       expect(error).to.have.nested.property('details.masters').that.includes(`m0:6379: ${answer}`);

@@ -158,7 +158,7 @@ describe('A flight', () => {
       expect(await masters.run(Promise.all(calls))).to.eql([failure, 'value', 'value']);
     });
 
-    it('lets the next caller take over, even if that happened before the computation began', async () => {
+    it('acquires it again for all callers, if that happened before the computation began', async () => {
       let lossError: unknown = null;
       const subscriber = {
         asyncStart: ({ result }: { readonly result: Lease }): void => {
@@ -169,10 +169,10 @@ describe('A flight', () => {
       } as unknown as Parameters<typeof ACQUIRE_CHANNEL.subscribe>[0];
       const unsubscribe = (): unknown => ACQUIRE_CHANNEL.unsubscribe(subscriber);
       ACQUIRE_CHANNEL.subscribe(subscriber);
-      void flight('key', missing(never));
-      const next = missing(() => 'value');
+      const first = missing((signal) => (signal.aborted ? 'unprotected' : 'value'));
+      const calls = [flight('key', first), flight('key', missing(never))];
 
-      expect(await masters.run(flight('key', next), 3 * GUARD_MS)).to.equal('value');
+      expect(await masters.run(Promise.all(calls), 3 * GUARD_MS)).to.eql(['value', 'value']);
       expect(lossError).to.have.property('code', 'LOCK_LOST');
     });
   });
