@@ -74,7 +74,7 @@ export class LockState {
     const isOnDemand = this.#isOpeningOnDemand;
     this.#isOpeningOnDemand = false;
     // The library's own `open` gets the context of a call, which the application cannot have meant as a setting.
-    if (!isOnDemand) checkOpenArguments([context, ...extraArguments]);
+    if (!isOnDemand) checkOpenArguments(context, extraArguments);
     const open = (): Promise<void> => this.lifecycle.open(context);
     return isOnDemand ? open() : reportingFailure(this.#lock, 'open', context, open);
   }

@@ -13,7 +13,9 @@ import { isAbortSignal } from './checkOptions';
 const MAX_EXIT_CODE = 255;
 
 /** @throws BAD_OPTION */
-export function checkOpenArguments(args: readonly unknown[]): void {
+export function checkOpenArguments(context: unknown, extraArguments: readonly unknown[]): void {
+  // As a callback of `forEach`, `open` also receives an index and an array.
+  const args = extraArguments.length === 1 ? [context, ...extraArguments] : [context];
   if (!args.some((argument) => typeof argument === 'number' || limitsWait(argument))) return;
   throw badOptionError(
     null,

@@ -7,7 +7,6 @@ import { Observer } from '../../../lib/observe/Observer';
 import { permitKey } from '../../../lib/protocol/lockKinds';
 import { Rounds } from '../../../lib/quorum/Rounds';
 import { GUARD_MS, hasKey, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';
-import { rejectionOf } from '../../support/waiting';
 
 const TTL_MS = 900;
 const INTERVAL_MS = TTL_MS / 3;
