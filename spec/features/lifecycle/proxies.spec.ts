@@ -20,8 +20,7 @@ for (const [title, indirect] of Object.entries(INDIRECTIONS)) {
 
       expect([original.isOpen(), lock.isReady(), lock.getStatus().held]).to.eql([true, true, 1]);
       expect(await masters[0]?.command('EXISTS', 'app:a')).to.equal(1);
-      await lock.releaseLock(null, 'a');
-      await lock.close(5 as never);
+      await lock.close();
       expect(original.isOpen()).to.equal(false);
       expect(warnings.join()).to.include('close()');
     });
