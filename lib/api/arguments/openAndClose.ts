@@ -10,13 +10,13 @@ import { badOptionError } from '../../contract/errors';
 import type { CloseOptions } from '../options';
 import { isAbortSignal } from './checkOptions';
 
-const MAX_EXIT_CODE = 255;
+/** A smaller number may be the exit code that a listener receives, or the index of `forEach`. */
+const isTime = (argument: unknown): boolean => typeof argument === 'number' && argument > 255;
 
 /** @throws BAD_OPTION */
 export function checkOpenArguments(context: unknown, extraArguments: readonly unknown[]): void {
-  // As a callback of `forEach`, `open` also receives an index and an array.
-  const args = extraArguments.length === 1 ? [context, ...extraArguments] : [context];
-  if (!args.some((argument) => typeof argument === 'number' || limitsWait(argument))) return;
+  const isLimit = (argument: unknown): boolean => isTime(argument) || limitsWait(argument);
+  if (typeof context !== 'number' && ![context, ...extraArguments].some(isLimit)) return;
   throw badOptionError(
     null,
     'open() takes only a trace id or a context. Set options.connect_timeout to limit it, or call close() to cancel it',
@@ -30,9 +30,8 @@ export function checkOpenArguments(context: unknown, extraArguments: readonly un
 export function findCloseOptions(context: unknown, given: CloseOptions | null): CloseOptions {
   const isFromSignal = isSignalName(given) || (isSignalName(context) && typeof given === 'number');
   if (given !== null && !isFromSignal) return given;
-  const isTime = typeof context === 'number' && context > MAX_EXIT_CODE;
   const hasDrain = plainObjectKeys(context).some((name) => name.toLowerCase() === 'drain');
-  return isTime || hasDrain || limitsWait(context) ? (context as CloseOptions) : {};
+  return isTime(context) || hasDrain || limitsWait(context) ? (context as CloseOptions) : {};
 }
 
 /** @throws BAD_OPTION, BAD_TIMEOUT */
