@@ -17,11 +17,11 @@ const ADVICE_FOR_CACHE =
 export function checkEviction(
   { address, label }: Pick<Master, 'address' | 'label'>,
   { runId, maxmemoryPolicy: policy, mayHaveMemoryLimit, allowsInfo }: ServerInfo,
-  { allowsEviction, dropIn }: Pick<LockOptions, 'allowsEviction' | 'dropIn'>,
+  { allowEviction, dropIn }: Pick<LockOptions, 'allowEviction' | 'dropIn'>,
   warn: (message: string, cause: string) => void,
 ): void {
   // If INFO is denied, the handshake has already warned that the policy cannot be checked.
-  if (allowsEviction || policy === 'noeviction' || !allowsInfo) return;
+  if (allowEviction || policy === 'noeviction' || !allowsInfo) return;
   if (policy === null) {
     const message =
       `The eviction policy of Redis master ${label} is unknown, because the server does not report it. Many ` +

@@ -25,7 +25,7 @@ const INTEGER_OPTIONS: [key: string, field: keyof LockOptions, min: number, max:
 
 const FLAGS: [key: string, field: keyof LockOptions][] = [
   ['durable', 'durable'],
-  ['allow_eviction', 'allowsEviction'],
+  ['allow_eviction', 'allowEviction'],
   ['notify', 'notify'],
 ];
 
