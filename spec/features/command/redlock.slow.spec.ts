@@ -156,7 +156,7 @@ describe('The redlock command', function () {
   });
 
   for (const [options, warnings] of [
-    ['--ttl 10m', 1],
+    ['--ttl 10m', 0],
     ['--once-per 10m', 0],
     ['--once-per 10m --verbose', 0],
     ['--once-per 500ms', 0],

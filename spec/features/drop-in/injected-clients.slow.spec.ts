@@ -124,8 +124,18 @@ describe("A Redlock created from an application's clients", () => {
 
   it('lets options.restart_guard end the warning that names it', async () => {
     const [warn, unused] = [fake(), fake()];
-    await new Redlock(clients, { options: { logger: { warn } } }).acquire(['a'], LONG);
-    await new Redlock(clients, { options: { logger: { warn: unused }, restart_guard: LONG } }).acquire(['b'], LONG);
+    // A single master is never quarantined, so it causes no warning.
+    const several = await startMasters(3);
+    const own = several.map(({ host, port }) => new Redis({ host, port }));
+    const raised = new Redlock(own, { options: { logger: { warn: unused }, restart_guard: LONG } });
+    const plain = new Redlock(own, { options: { logger: { warn } } });
+    try {
+      await raised.acquire(['a'], LONG);
+      await plain.acquire(['b'], LONG);
+    } finally {
+      await plain.quit();
+      await Promise.all(several.map((master) => master.stop()));
+    }
 
     expect(String(warn.args)).to.include('options.restart_guard');
     expect(unused.args).to.eql([]);
