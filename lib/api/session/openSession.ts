@@ -14,7 +14,6 @@ import { masterGauges } from '../../quorum/health/masterGauges';
 import { MasterSet, type OpenProgress } from '../../quorum/MasterSet';
 import { withTimeout } from '../../runtime/sleep';
 import { markOpenError } from '../failures';
-import { keepFixedAddresses, warnIfClientIsElsewhere } from './clientLocations';
 import { countInstance } from './instanceWarning';
 import { Session } from './Session';
 import { masterStatus, NOT_OPEN_STATUS, type LockStatus } from './status';
@@ -54,18 +53,14 @@ export async function openSession(request: OpenRequest): Promise<Session> {
     const resolving = resolveMasters(context, config, references, signal, warnOnce, warn);
     const endpoints = await withTimeout(resolving, Infinity, signal, Error);
     warn(memoryWarning(endpoints));
-    for (const endpoint of endpoints) warnIfClientIsElsewhere(endpoint, observer, context);
     // Injected clients are resolved again too, but would only warn that they cannot be queried during the outage.
     const warnAgain = config.connections.some(({ section }) => section.has('discovery_key')) ? warnOnce : () => {};
     const resolveAgain = (ended: AbortSignal) =>
-      resolveMasters(context, config, references, ended, warnAgain, warn).then(
-        (resolved) => keepFixedAddresses(resolved, endpoints),
-        (error: unknown) => {
-          if (isException(error) && ['BAD_CONNECTION', 'DUPLICATE_MASTER'].includes(error.code))
-            warnAgain(`The masters cannot be resolved again, so the lock keeps its current ones: ${error.message}`);
-          throw error;
-        },
-      );
+      resolveMasters(context, config, references, ended, warnAgain, warn).catch((error: unknown) => {
+        if (isException(error) && ['BAD_CONNECTION', 'DUPLICATE_MASTER'].includes(error.code))
+          warnAgain(`The masters cannot be resolved again, so the lock keeps its current ones: ${error.message}`);
+        throw error;
+      });
     // Discovery may give other results later, so those connections are resolved again.
     const resolve = config.connections.some(({ endpoint }) => endpoint === null) ? resolveAgain : null;
     const size = quorumSize(config.options, endpoints.length);

@@ -1,38 +1,41 @@
 /**
- * Notices when an injected client is on another server or in another database than the lock. The lock only warns. If it
- * followed the client, it would no longer exclude the processes that are running. Nothing here sends a command.
+ * A lock is where its client is. If the client names two servers or two databases, which of them the lock finds can
+ * depend on the moment at which it looks, so it refuses the client.
  */
-import { printable } from '../../contract/printable';
+import { configError } from '../../contract/configErrors';
 import { STOP_FIRST } from '../../contract/remedies';
-import { formatHostAndPort, type MasterEndpoint, type LocationCheck } from '../MasterEndpoint';
-import { DATABASE_ONLY_IN_QUERY, DEFAULT_PORT } from '../uri/redisUri';
-import { type ClientSettings, toAddress, trackedDatabase } from './clientSettings';
+import { withTimeout } from '../../runtime/sleep';
+import { formatHostAndPort } from '../MasterEndpoint';
+import { DEFAULT_PORT } from '../uri/redisUri';
+import { type ClientSettings, isCluster, readClientSettings, toAddress, trackedDatabase } from './clientSettings';
+import { isSentinelClient } from './sentinelClient';
+
+/** How long to wait for CLIENT INFO, in ms. The command may be queued behind a blocking command such as BLPOP. */
+const CLIENT_INFO_TIMEOUT_MS = 1_000;
 
 type SocketAddress = Pick<ClientSettings, 'host' | 'port' | 'path'>;
 
-/** The members of a client of `redis` (node-redis) 4 or later that reveal its address. */
+/** The members of a client of `redis` (node-redis) 4 or later that reveal where it is. */
 interface NodeRedisClient {
-  readonly options?: SocketAddress & { readonly url?: string; readonly socket?: SocketAddress };
+  readonly options?: SocketAddress & {
+    readonly url?: string;
+    readonly socket?: SocketAddress;
+    readonly legacyMode?: boolean;
+  };
+  /** True from `connect()` until the client is closed. */
   readonly isOpen?: boolean;
   /** Recent versions: `host:port/db-random` as of the client's creation, with `unknown` for a missing part. */
   readonly _clientId?: string;
+  /** Version 4 in legacy mode: the promise-based API. The getter throws in any other mode. */
+  readonly v4?: NodeRedisClient;
+  sendCommand?(args: readonly string[]): Promise<unknown>;
 }
 
-/** The options of such a client when the lock received it, and the address for which it was created. */
-interface Origin {
-  readonly url: string | undefined;
-  readonly socket: SocketAddress;
-  readonly address: string;
-}
-
-/**
- * `redis` writes the address of a client's `url` into its `socket` object, from which the lock reads it. If clients A
- * and B share that object, as after `A.duplicate({ url })`, the options of A therefore name the server of B.
- */
-export class ClientLocation implements LocationCheck {
+export class ClientLocation {
   // These are private at run time too, because the client and its URL contain the password.
   readonly #client: NodeRedisClient;
-  readonly #origin: Origin | null;
+  /** The options of a standalone client of `redis` when the lock received it, and the address that it was made for. */
+  readonly #origin: { url: string | undefined; socket: SocketAddress; address: string } | null;
 
   /** @param path the client's position in the configuration, for messages */
   constructor(
@@ -44,63 +47,71 @@ export class ClientLocation implements LocationCheck {
     this.#origin = socket && client.isOpen !== undefined ? { url, socket, address: addressAtCreation(client) } : null;
   }
 
-  /** Version 4 reads the `socket` object for each connection, so applications edit it to move the client. */
-  get isAddressFixed(): boolean {
-    return this.#currentOrigin() !== null && !('v4' in this.#client);
+  /**
+   * `redis` writes the address of a client's `url` into its `socket` object. If clients A and B share that object, the
+   * options of A name the server of B. A client that really moves replaces its `url` or `socket` instead.
+   */
+  checkAddress(): void {
+    const { options = {} } = this.#client;
+    const origin = this.#origin;
+    if (origin === null || options.url !== origin.url || options.socket !== origin.socket) return;
+    const written = formatSocketAddress(origin.socket, options);
+    if (written === origin.address) return;
+    throw configError(
+      this.path,
+      `is a client that was created for ${origin.address}, but ${written} has been written into its socket object, ` +
+        `as duplicate({ url }) does. Give each client its own copy of that object. ${STOP_FIRST}`,
+    );
   }
 
-  describeDifference(endpoint: MasterEndpoint): string | null {
+  /** Returns the client's database. It follows an earlier `select()` only if it could also see a later one. */
+  async database(signal: AbortSignal | null, warn: (message: string) => void): Promise<number> {
+    const client = this.#client;
+    const { db: configured = null, clusterDb } = readClientSettings(client, this.path);
+    // `Number(process.env.UNSET)` is NaN, with which a client stays in database 0.
+    const db = Number(configured) || 0;
+    if (isCluster(client)) this.#expect(0, clusterDb || 0, 'is set to', 'In a cluster, remove that setting');
+    if (isCluster(client) || isSentinelClient(client) || client.isOpen === undefined) return db;
+    const [, inQuery] = /^\w+:\/\/[^/?]*\/?\?(?:.*&)?db=(\d+)/.exec(client.options?.url ?? '') ?? [];
+    this.#expect(db, inQuery, 'ignores the ?db= of its URL, which names');
+    this.#expect(db, /\/(\d+)-\w+$/.exec(client._clientId ?? '')?.[1], 'connects to');
+    const selected = await askForDatabase(client, signal).catch(() => {
+      signal?.throwIfAborted();
+      if (configured === null) warn(`CLIENT INFO failed on the client in ${this.path}, so the lock uses database 0`);
+    });
+    this.#expect(db, selected ?? db, 'has selected');
+    return db;
+  }
+
+  /** Is cheap enough for every attempt, and sends no command. */
+  checkDatabase(db: number): void {
+    let selected: number | undefined;
     try {
-      const { address } = endpoint;
-      return this.describeSharedSocket(address) ?? this.#describeLateSelect(endpoint) ?? this.#describeQuery(endpoint);
+      selected = trackedDatabase(this.#client);
     } catch {
       // A proxy may throw once the application has disposed of its client. The lock has its own connection.
-      return null;
     }
+    if (selected !== undefined) this.#expect(db, Number(selected) || 0, 'has since selected');
   }
 
-  describeSharedSocket(lockAddress: string): string | null {
-    const origin = this.#currentOrigin();
-    if (origin === null) return null;
-    const written =
-      lockAddress === origin.address ? formatSocketAddress(origin.socket, this.#client.options) : lockAddress;
-    if (written === origin.address) return null;
-    return printable(
-      `The client in ${this.path} was created for ${origin.address}, but ${written} has been written into its ` +
-        `options. This lock uses ${lockAddress}, and does not exclude processes that use the other server. The usual ` +
-        'cause is that two clients share a socket object, as after duplicate({ url }). Give each client its own ' +
-        `options and its own copy of that object, which can move the locks. ${STOP_FIRST}`,
-    );
+  #expect(
+    db: number,
+    named: unknown,
+    verb: string,
+    remedy = 'Create the client for one database, and stay in it',
+  ): void {
+    if (named === undefined || Number(named) === db) return;
+    const problem = `is a client that ${verb} database ${Number(named)}, but the lock would use database ${db}`;
+    throw configError(this.path, `${problem}. ${remedy}. If that moves the locks: ${STOP_FIRST}`);
   }
+}
 
-  #describeLateSelect({ db }: MasterEndpoint): string | null {
-    const tracked = trackedDatabase(this.#client);
-    const selected = Number(tracked) || 0;
-    if (tracked === undefined || selected === db) return null;
-    return (
-      `The client in ${printable(this.path)} has selected database ${selected} since the lock read its settings. The ` +
-      `lock stays in database ${db}, and does not exclude processes that lock in database ${selected}. Give the lock ` +
-      `a client that has the db option and never calls select(). A db other than ${db} moves the locks. ${STOP_FIRST}`
-    );
-  }
-
-  /** The advice leaves the client's URL alone, because changing that could move the application's data. */
-  #describeQuery({ db }: MasterEndpoint): string | null {
-    const named = Number(DATABASE_ONLY_IN_QUERY.exec(this.#origin?.url ?? '')?.[1] ?? db);
-    if (named === db) return null;
-    return (
-      `The client in ${printable(this.path)} ignores ?db=${named} in its URL, so the lock uses database ${db}, and ` +
-      'does not exclude processes that pass that URL or an ioredis client for it. Give the lock of every process ' +
-      `its own URL with the same path, such as /${db}. That can move the locks. ${STOP_FIRST}`
-    );
-  }
-
-  /** Null once the client has really moved. It replaces its `url` or `socket` when its server announces a move. */
-  #currentOrigin(): Origin | null {
-    if (this.#origin === null) return null;
-    const { url, socket } = this.#client.options ?? {};
-    return url === this.#origin.url && socket === this.#origin.socket ? this.#origin : null;
-  }
+/** `redis` keeps the selected database in a private field, so only the server can tell. */
+async function askForDatabase(client: NodeRedisClient, signal: AbortSignal | null): Promise<string | undefined> {
+  const sender = client.options?.legacyMode === true ? (client.v4 ?? client) : client;
+  if (client.isOpen !== true || sender.sendCommand === undefined) return undefined;
+  const info = await withTimeout(sender.sendCommand(['CLIENT', 'INFO']), CLIENT_INFO_TIMEOUT_MS, signal, Error);
+  return /(?:^| )db=(\d+)/.exec(String(info))?.[1];
 }
 
 function addressAtCreation({ options = {}, _clientId = '' }: NodeRedisClient): string {

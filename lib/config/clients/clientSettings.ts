@@ -88,12 +88,20 @@ interface Client {
   /** `redis` 3 stores the credentials here, including those of a later `auth()`. */
   readonly auth_pass?: string;
   readonly auth_user?: Maybe<string>;
+  /** `redis` 3: the database of the last confirmed SELECT, and the commands that await a reply or are not sent yet. */
+  readonly selected_db?: number;
+  readonly command_queue?: CommandQueue;
+  readonly offline_queue?: CommandQueue;
   /** `ioredis` tracks the current database here, including changes made by SELECT. */
   readonly condition?: { readonly select?: number } | null;
   /** While `ioredis` 4 or 5 reconnects, `condition` is reset and the database to restore is kept here. */
   readonly prevCondition?: { readonly select?: number } | null;
   readonly isPipeline?: boolean;
   readonly client?: { readonly baseUrl?: unknown };
+}
+
+interface CommandQueue {
+  toArray(): readonly { readonly command: string; readonly args: readonly number[] }[];
 }
 
 /** The members of a cluster client that reveal its settings, across all supported packages. */
@@ -141,7 +149,12 @@ export function rejectUnsupportedClient(client: object, path: string): void {
   const isMulti = hasMethod(client, 'exec') && !hasMethod(client, 'duplicate') && !hasMethod(client, 'close');
   if (isPipeline === true || isMulti)
     throw configError(path, 'is a MULTI or a pipeline. Pass the client that created it');
+  // The `createMultiDb` functions of `redis` 6 return clients that switch servers, and keep their manager in `_mgr`.
+  if ('_mgr' in client)
+    throw configError(path, `is a multi-database client, whose switches would give a lock two holders. ${advice}`);
   if (isCluster(client) || isSentinelClient(client)) return;
+  if (usableList(options?.nodes))
+    throw configError(path, `is a client of one server, but has the nodes of a cluster in its options. ${advice}`);
   const isKnown = hasMethod(client, 'duplicate') && (options ?? connection_options) !== undefined;
   if (!isKnown) throw configError(path, `is a client whose address cannot be read. ${advice}`);
   if (options?.Connector)
@@ -159,21 +172,22 @@ export function readClientSettings(client: object, path: string): ClientSettings
   if (isSentinelClient(client)) return sentinelSettings(sentinelOptions(client) as NodeRedisSentinelSettings | null);
   const { options = {}, connection_options } = client as Client;
   if (connection_options === undefined && hasMethod(client, 'defineCommand'))
-    return { ...fromIoredis(options), nodes: usableList(options.nodes), db: trackedDatabase(client) ?? options.db };
+    return { ...fromIoredis(options), nodes: null, db: trackedDatabase(client) ?? options.db };
   const own = connection_options === undefined ? fromNodeRedis(options) : fromNodeRedis3(client);
-  return { ...own, nodes: usableList(own.nodes), sentinels: own.name ? usableList(own.sentinels) : null };
+  const sentinels = own.name ? usableList(own.sentinels) : null;
+  return { ...own, nodes: null, sentinels, db: trackedDatabase(client) ?? own.db };
 }
 
-/**
- * A standalone client keeps options that it ignores, such as the `nodes: []` of a configuration that also serves a
- * cluster. A list with entries still applies, because running processes may have their locks on those servers.
- */
+/** A standalone client keeps options that it ignores, such as the `nodes: []` of a configuration for both kinds. */
 const usableList = <T>(list: T): T | null => (Array.isArray(list) && list.length > 0 ? list : null);
 
-/** The database that a client of `ioredis` or `iovalkey` has selected. Other clients and unused ones do not tell. */
+/** The database that a client of `ioredis`, `iovalkey` or `redis` 3 has selected. Others and unused ones do not tell. */
 export function trackedDatabase(client: object): number | undefined {
-  const { condition, prevCondition } = client as Client;
-  return prevCondition?.select ?? condition?.select;
+  const { condition, prevCondition, selected_db, command_queue, offline_queue } = client as Client;
+  if (command_queue === undefined) return prevCondition?.select ?? condition?.select;
+  // Programs for `redis` 3 often call select() without waiting for the reply.
+  const pending = [command_queue, offline_queue].flatMap((queue) => queue?.toArray() ?? []);
+  return pending.findLast(({ command }) => command === 'select')?.args[0] ?? selected_db;
 }
 
 export const toAddress = ({ host, port }: ClientSettings, defaultPort: number): HostAndPort => ({

@@ -4,11 +4,9 @@ import { IN_QUOTES } from '../../contract/configErrors';
 import { type ConfigSource, flattenSettings } from '../../contract/ConfigParams';
 import { printable } from '../../contract/printable';
 import { STOP_FIRST } from '../../contract/remedies';
-import type { ConnectionConfig } from '../ConnectionConfig';
 import { SAFETY_DEFAULTS } from '../LockOptions';
 import { labelOf, type MasterEndpoint } from '../MasterEndpoint';
 import type { Section } from '../Section';
-import { DATABASE_ONLY_IN_QUERY } from '../uri/redisUri';
 
 /** Returns a warning for each whole connection or credential that has no effect. */
 export function ignoredSectionWarnings(
@@ -46,20 +44,6 @@ export function emptySectionWarnings(settings: ConfigSource, connections: readon
         'processes that set it. ' +
         `Remove the setting, or set a single value. A new key_prefix, db or port moves the locks. ${STOP_FIRST}`,
     );
-}
-
-/**
- * Warns of `?db=`, which `ioredis` applies and `redis` ignores. Two processes that share the URI would both get a lock
- * if one of them passed a client of `redis`. The advice leaves the shared URI alone, as changing it could move the
- * application's data.
- */
-export function databaseParameterWarnings({ section, endpoint }: ConnectionConfig): readonly string[] {
-  if (!endpoint?.db || !DATABASE_ONLY_IN_QUERY.test(section.text('uri') ?? section.text('url') ?? '')) return [];
-  return [
-    `The URI in ${printable(section.displayName)} selects its database with ?db=${endpoint.db}. A client of redis 4 ` +
-      'or later ignores that parameter, so this lock may not exclude a process that passes such a client. Give the ' +
-      "lock its own URI, with the database of the other processes' locks in the path, as in redis://host:port/db",
-  ];
 }
 
 /**
