@@ -3,7 +3,7 @@
  * or the copy that NestJS makes for a circular dependency, and neither has the private fields of the original.
  */
 import { parseConfig, type LockConfig } from '../config/LockConfig';
-import { EarlierOptions } from '../config/warnings/reconfiguration';
+import { rejectDroppedOptions } from '../config/warnings/reconfiguration';
 import type { CancelSignal } from '../contract/CancelSignal';
 import type { ContextLike } from '../contract/Context';
 import type { IReferences } from '../contract/References';
@@ -25,7 +25,6 @@ export class LockState {
   });
   // Private at run time too, because it contains credentials, and `console.log` of a lock prints this object.
   #config: LockConfig = parseConfig({});
-  readonly #earlierOptions = new EarlierOptions();
   #references: IReferences | null = null;
   /** Whether the next `open` is the library's own. It is not a public call, so its failure does not count. */
   #isOpeningOnDemand = false;
@@ -47,7 +46,8 @@ export class LockState {
   }
 
   setConfig(config: LockConfig): void {
-    this.#config = { ...config, warnings: [...config.warnings, ...this.#earlierOptions.replaceWith(config)] };
+    rejectDroppedOptions(this.#config, config);
+    this.#config = config;
     this.lifecycle.onConfigured();
     // The first call may fail to open the lock, and an alert sees that only if the counter was 0 at an earlier scrape.
     const { counters } = config.observers();

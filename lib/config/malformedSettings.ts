@@ -10,7 +10,7 @@ import { FOREIGN_NAMES } from './spelling';
  * setting. Applying a database, a port or a prefix in a rolling update would then give a key two holders.
  */
 export function safeAdvice(name: string, remedy: string): string {
-  if (!['db', 'port', 'key_prefix'].includes(name)) return `To apply it, ${remedy}`;
+  if (!['connections', 'db', 'port', 'key_prefix'].includes(name)) return `To apply it, ${remedy}`;
   return (
     'If running processes have this setting too, ' +
     `remove it, because applying it would move the locks away from theirs. Otherwise, ${remedy}`
