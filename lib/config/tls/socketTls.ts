@@ -40,6 +40,7 @@ function isUsable(socket: Section, key: string): boolean {
   const value = socket.text(key) ?? '';
   if (key === 'rejectUnauthorized') return value === 'true' || value === 'false';
   if (key === 'servername') return parseHost(value) !== null;
+  if (/^crl(?:\.\d+)?$/.test(key)) return value !== '';
   if (/^ca(?:\.\d+)?$/.test(key)) return isCertificate(value);
   if (!['cert', 'key', 'passphrase'].includes(key)) return false;
   return socket.has('key') && isCertificate(socket.text('cert') ?? '');

@@ -16,7 +16,7 @@ export const CHECK_PEM = 'Check that the certificates and keys are complete and 
 
 /** The two spellings of the setting that turns certificate verification on or off. */
 const VERIFICATION_KEYS: readonly string[] = ['reject_unauthorized', 'rejectUnauthorized'];
-const SECTION_KEYS: readonly string[] = ['ca', 'cert', 'key', 'passphrase', 'servername', ...VERIFICATION_KEYS];
+const SECTION_KEYS: readonly string[] = ['ca', 'crl', 'cert', 'key', 'passphrase', 'servername', ...VERIFICATION_KEYS];
 
 /** Keys that turn TLS on or off. */
 const FLAGS: readonly string[] = ['tls', 'ssl', 'secure', 'use_tls', 'use_ssl', 'tls.enabled', 'ssl.enabled'];
@@ -187,9 +187,10 @@ export async function loadTls(material: Section): Promise<TlsSettings> {
   const { path } = material;
   const read = (name: string): Promise<string[]> =>
     Promise.all(readPemSources(material, name).map((source) => readPem(`${path}.${name}`, source)));
-  const readAll = (): Promise<[string[], string[], string[]]> => Promise.all([read('ca'), read('cert'), read('key')]);
+  const readAll = (): Promise<[string[], string[], string[], string[]]> =>
+    Promise.all([read('ca'), read('crl'), read('cert'), read('key')]);
   const texts = await readAll();
-  const [ca, certs, [key]] = texts;
+  const [ca, crl, certs, [key]] = texts;
   const passphrase = material.secret('passphrase')?.reveal() ?? '';
   // createSecureContext silently skips an invalid `ca`, and a key whose type differs from the certificate's.
   for (const text of ca)
@@ -213,7 +214,11 @@ export async function loadTls(material: Section): Promise<TlsSettings> {
     }
   }
   const secureContext = withTlsError(path, 'was rejected by OpenSSL', CHECK_PEM, () =>
-    createSecureContext({ ...(ca.length > 0 && { ca }), ...(key !== undefined && { cert, key, passphrase }) }),
+    createSecureContext({
+      ...(crl.length > 0 && { crl }),
+      ...(ca.length > 0 && { ca }),
+      ...(key !== undefined && { cert, key, passphrase }),
+    }),
   );
   const rejectUnauthorized = VERIFICATION_KEYS.some((key) => material.has(key)) ? verifiesCertificates(material) : null;
   const reload = async (): Promise<TlsSettings> =>
