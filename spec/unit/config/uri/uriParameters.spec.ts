@@ -79,9 +79,8 @@ describe('The parameters of a URI', () => {
 
 describe('A list of URIs in one string', () => {
   it('means the same with commas and with line breaks', async () => {
-    const uris = fc.shuffledSubarray(['redis://a/1', 'valkey://:p@b?db=2', 'redis+sentinel://c,\nd/m', 'unix:///e'], {
-      minLength: 1,
-    });
+    const all = ['redis://a/1', 'valkey://:p@b?db=2', 'redis+sentinel://c,\nd/m/0', 'unix:///e?db=0'];
+    const uris = fc.shuffledSubarray(all, { minLength: 1 });
     const separators = fc.constantFrom('\n', '\r\n', '\r', ' \n\t', ',\n', ',\n\n', '\n,');
     const property = fc.asyncProperty(uris, separators, fc.constantFrom('', '\n\n'), async (list, separator, edge) => {
       expect(await endpointsOf(edge + list.join(separator) + edge)).to.deep.equal(await endpointsOf(list));
@@ -115,7 +114,7 @@ describe('A list of URIs in one string', () => {
   }
 
   it('keeps the hosts of each Sentinel URI together', async () => {
-    const list = 'redis+sentinel://:p,q@a,b/one?sentinel_password=s, valkey://c,redis+sentinel://a, b/two/3';
+    const list = 'redis+sentinel://:p,q@a,b/one?sentinel_password=s, valkey://c/0,redis+sentinel://a, b/two/3';
     expect((await endpointsOf(list)).map(({ address, db }) => [address, db])).to.deep.equal([
       ['one@a:26379,b:26379', 0],
       ['c:6379', 0],
