@@ -32,7 +32,6 @@ export class Warnings {
   constructor(private readonly request: RunRequest | OperatorRequest) {
     this.#isWatched = isatty(2) || (request.kind === 'run' && request.isVerbose);
     this.#heldBack = request.kind === 'run' && request.skipIfHeld && !this.#isWatched ? [] : null;
-    for (const hint of request.hints) this.#print(hint);
     process.removeAllListeners('warning');
     process.on('warning', (warning: ProcessWarning) => {
       if (!this.#isHidden(warning)) this.#print(warning.message);

@@ -30,7 +30,6 @@ async function main(): Promise<Outcome> {
   usesStdout = request.kind !== 'run';
   if (usesStdout) process.stdout.on('error', exitOnWriteError);
   if (request.kind === 'help' || request.kind === 'version') {
-    request.hints.forEach(log);
     process.stdout.write(request.kind === 'help' ? helpText(request.subcommand) : `${readVersion()}\n`);
     return 0;
   }
