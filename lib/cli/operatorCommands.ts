@@ -5,7 +5,7 @@ import { printable, quoteKey } from '../contract/printable';
 import { RUN_MARKER_SUFFIX } from '../protocol/constants';
 import { isLockError, type LockStatus, type RedisLock } from '..';
 import type { OperatorRequest } from './commandLine';
-import { ExitCode } from './exitCodes';
+import { ExitCode, UsageError } from './exitCodes';
 import { formatJson, formatLockTable, formatLockInfo, formatForcedRelease, formatStatus } from './format';
 import { log } from './log';
 
@@ -34,6 +34,7 @@ export async function runOperatorCommand(lock: RedisLock, request: OperatorReque
       print(await lock.list({ pattern: key }), (locks) => formatLockTable(locks, status.quorum));
       return 0;
     case 'release': {
+      if (!requiresAll) await refuseSeveralOwners(lock, key);
       const holders = await lock.forceRelease(key);
       print(holders, () => formatForcedRelease(key, holders));
       await warnIfRunMarker(lock, key);
@@ -93,6 +94,27 @@ function warnIfPrefixIsRepeated(lock: RedisLock, key: string): void {
   log(
     `The command adds key_prefix itself, so it has looked for ${quoteKey(prefix + key)}. ` +
       `Did you mean the key ${quoteKey(key.slice(prefix.length))}?`,
+  );
+}
+
+/**
+ * An operator has usually stopped one process, and the other holders of a semaphore or a read lock are still working.
+ * A run marker has no work behind it, and a mutex's entry without a quorum is a leftover.
+ */
+async function refuseSeveralOwners(lock: RedisLock, key: string): Promise<void> {
+  if (key.endsWith(RUN_MARKER_SUFFIX)) return;
+  const { holders, permits } = await lock.inspect(key);
+  const { quorum } = lock.getStatus();
+  const current = holders.filter(({ masters }) => permits !== undefined || masters.length >= quorum);
+  const owners = new Set(current.map(({ owner }) => owner));
+  if (owners.size < 2) return;
+  const one =
+    permits === undefined
+      ? "Let a stopped reader's lock expire"
+      : `Release one as ${quoteKey(`${key} redlock:place:N`)}`;
+  throw new UsageError(
+    `${owners.size} processes hold ${quoteKey(key)}, so nothing was released. "redlock inspect" lists them. ` +
+      `${one}, or stop all of them and add --all`,
   );
 }
 
