@@ -3,7 +3,7 @@
  * or the copy that NestJS makes for a circular dependency, and neither has the private fields of the original.
  */
 import { parseConfig, type LockConfig } from '../config/LockConfig';
-import { rejectDroppedOptions } from '../config/warnings/reconfiguration';
+import { rejectDroppedOptions } from '../config/reconfiguration';
 import type { CancelSignal } from '../contract/CancelSignal';
 import type { ContextLike } from '../contract/Context';
 import type { IReferences } from '../contract/References';

@@ -13,7 +13,8 @@ export function safeAdvice(name: string, remedy: string): string {
   if (!['connections', 'db', 'port', 'key_prefix'].includes(name)) return `To apply it, ${remedy}`;
   return (
     'If running processes have this setting too, ' +
-    `remove it, because applying it would move the locks away from theirs. Otherwise, ${remedy}`
+    'remove it, because applying it would move the locks away from theirs. ' +
+    `To apply it, stop all processes first, and ${remedy}`
   );
 }
 

@@ -60,7 +60,8 @@ export class ClientLocation {
     throw configError(
       this.path,
       `is a client that was created for ${origin.address}, but ${written} has been written into its socket object, ` +
-        `as duplicate({ url }) does. Give each client its own copy of that object. ${STOP_FIRST}`,
+        'as duplicate({ url }) does. Create each client with its final address and its own copy of that object, ' +
+        `which can move the locks. ${STOP_FIRST}`,
     );
   }
 
@@ -70,14 +71,25 @@ export class ClientLocation {
     const { db: configured = null, clusterDb } = readClientSettings(client, this.path);
     // `Number(process.env.UNSET)` is NaN, with which a client stays in database 0.
     const db = Number(configured) || 0;
-    if (isCluster(client)) this.#expect(0, clusterDb || 0, 'is set to', 'In a cluster, remove that setting');
+    if (isCluster(client))
+      this.#expect(
+        0,
+        clusterDb || 0,
+        'is set to',
+        'Give the lock a cluster client without a database, and each application its own key_prefix',
+      );
     if (isCluster(client) || isSentinelClient(client) || client.isOpen === undefined) return db;
     const [, inQuery] = /^\w+:\/\/[^/?]*\/?\?(?:.*&)?db=(\d+)/.exec(client.options?.url ?? '') ?? [];
     this.#expect(db, inQuery, 'ignores the ?db= of its URL, which names');
     this.#expect(db, /\/(\d+)-\w+$/.exec(client._clientId ?? '')?.[1], 'connects to');
     const selected = await askForDatabase(client, signal).catch(() => {
       signal?.throwIfAborted();
-      if (configured === null) warn(`CLIENT INFO failed on the client in ${this.path}, so the lock uses database 0`);
+      if (configured !== null) return;
+      warn(
+        `Could not find out which database the client in ${this.path} has selected, because CLIENT INFO failed or ` +
+          'got no reply in time. The lock uses database 0. To choose the database and remove this warning, pass the ' +
+          `database option to createClient(). A database other than 0 moves the locks. ${STOP_FIRST}`,
+      );
     });
     this.#expect(db, selected ?? db, 'has selected');
     return db;
@@ -98,11 +110,11 @@ export class ClientLocation {
     db: number,
     named: unknown,
     verb: string,
-    remedy = 'Create the client for one database, and stay in it',
+    remedy = 'Give the lock a client that names one database, in its options or the path of its URL, and stays in it',
   ): void {
     if (named === undefined || Number(named) === db) return;
     const problem = `is a client that ${verb} database ${Number(named)}, but the lock would use database ${db}`;
-    throw configError(this.path, `${problem}. ${remedy}. If that moves the locks: ${STOP_FIRST}`);
+    throw configError(this.path, `${problem}. ${remedy}. That can move the locks. ${STOP_FIRST}`);
   }
 }
 

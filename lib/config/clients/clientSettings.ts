@@ -6,6 +6,7 @@ import dns from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { configError, USE_REDIS_URI } from '../../contract/configErrors';
 import { hasMethod } from '../../contract/hasMethod';
+import { STOP_FIRST } from '../../contract/remedies';
 import { formatHostAndPort, type HostAndPort } from '../MasterEndpoint';
 import { URI_SCHEME_PATTERN, parseUri } from '../uri/redisUri';
 import { isSentinelClient, sentinelOptions } from './sentinelClient';
@@ -151,10 +152,18 @@ export function rejectUnsupportedClient(client: object, path: string): void {
     throw configError(path, 'is a MULTI or a pipeline. Pass the client that created it');
   // The `createMultiDb` functions of `redis` 6 return clients that switch servers, and keep their manager in `_mgr`.
   if ('_mgr' in client)
-    throw configError(path, `is a multi-database client, whose switches would give a lock two holders. ${advice}`);
+    throw configError(
+      path,
+      'is a multi-database client, whose switches would give a lock two holders. ' +
+        'Pass the address of the database that all processes are using now instead',
+    );
   if (isCluster(client) || isSentinelClient(client)) return;
   if (usableList(options?.nodes))
-    throw configError(path, `is a client of one server, but has the nodes of a cluster in its options. ${advice}`);
+    throw configError(
+      path,
+      'is a client of one server, but has the nodes of a cluster in its options. ' +
+        `Remove them, or pass a cluster client. That can move the locks. ${STOP_FIRST}`,
+    );
   const isKnown = hasMethod(client, 'duplicate') && (options ?? connection_options) !== undefined;
   if (!isKnown) throw configError(path, `is a client whose address cannot be read. ${advice}`);
   if (options?.Connector)
@@ -181,7 +190,7 @@ export function readClientSettings(client: object, path: string): ClientSettings
 /** A standalone client keeps options that it ignores, such as the `nodes: []` of a configuration for both kinds. */
 const usableList = <T>(list: T): T | null => (Array.isArray(list) && list.length > 0 ? list : null);
 
-/** The database that a client of `ioredis`, `iovalkey` or `redis` 3 has selected. Others and unused ones do not tell. */
+/** The database that a used client of `ioredis`, `iovalkey` or `redis` 3 has selected. Others do not tell. */
 export function trackedDatabase(client: object): number | undefined {
   const { condition, prevCondition, selected_db, command_queue, offline_queue } = client as Client;
   if (command_queue === undefined) return prevCondition?.select ?? condition?.select;

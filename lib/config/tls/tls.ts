@@ -22,8 +22,17 @@ const SECTION_KEYS: readonly string[] = ['ca', 'crl', 'cert', 'key', 'passphrase
 const FLAGS: readonly string[] = ['tls', 'ssl', 'secure', 'use_tls', 'use_ssl', 'tls.enabled', 'ssl.enabled'];
 const FLAG_SPELLINGS: readonly string[] = FLAGS.map(normalizeKey);
 
+/** What Pip.Services calls the files of a TLS section. */
+const FILE_NAMES = new Map([
+  ['ssl_ca_file', 'ca'],
+  ['ssl_crt_file', 'cert'],
+  ['ssl_key_file', 'key'],
+]);
+export const TLS_FILE_KEYS: readonly string[] = [...FILE_NAMES.keys()];
+
 export const TLS_KEYS: readonly string[] = [
   ...FLAGS,
+  ...TLS_FILE_KEYS,
   ...['tls', 'ssl'].flatMap((section) => SECTION_KEYS.map((key) => `${section}.${key}`)),
 ];
 
@@ -43,6 +52,9 @@ export const isDisabled = (value: string): boolean => DISABLED_VALUES.includes(v
 export function isTlsFlag(key: string): boolean {
   return FLAG_SPELLINGS.includes(normalizeKey(key));
 }
+
+/** Whether a key is in a TLS section, or names one of its files. */
+export const isTlsMaterial = (key: string): boolean => /^(?:tls|ssl)\./.test(key) || FILE_NAMES.has(key);
 
 /** Matches the sections at the start of a key in which Redis clients and applications nest a connection's settings. */
 export const CLIENT_SECTIONS = /^(?:(?:redis|socket|defaults|\w*options?)\.)*/i;
@@ -82,10 +94,10 @@ export function readTlsSection(section: Section, uri: RedisUri | null): Section 
   // Either the flag or the scheme is a mistake, and a wrong guess would send the password unencrypted.
   if (flag !== undefined && isEnabled === false && isImplied)
     throw section.invalidValueError(flag, 'false', 'true', 'The URI or the protocol of this connection requires TLS');
-  const material = withUriParameters(selectTlsMaterial(section), uri);
+  const material = withUriParameters(withFiles(selectTlsMaterial(section), section), uri);
   if (isEnabled ?? (isImplied || material.keys().length > 0)) return checkMaterial(material);
   // TLS is off according to the known settings. Check that no unknown setting was meant to turn it on.
-  const unknown = section.filter((key) => !isTlsFlag(key) && !/^(?:tls|ssl)\./.test(key));
+  const unknown = section.filter((key) => !isTlsFlag(key) && !isTlsMaterial(key));
   rejectUnusedTlsSettings(unknown, section);
   return null;
 }
@@ -105,6 +117,18 @@ function selectTlsMaterial(section: Section): Section {
   if (tls.isBlank) return ssl.keys().length > 0 ? ssl : tls;
   if (ssl.isBlank) return tls;
   throw configError(ssl.path, `is another name for ${tls.path}. Move its settings there`);
+}
+
+/** Adds the files that the section around `material` names as Pip.Services does. */
+function withFiles(material: Section, section: Section): Section {
+  const files = new Map<string, string>();
+  for (const [alias, name] of FILE_NAMES) {
+    if (!section.has(alias)) continue;
+    if (material.hasValueAtOrBelow(name))
+      throw configError(section.fullKey(alias), `is another name for ${material.fullKey(name)}. Remove one of them`);
+    files.set(name, section.raw(alias) ?? '');
+  }
+  return material.overlaidWith(new Section(material.path, files));
 }
 
 /**
@@ -151,7 +175,8 @@ function readPemSources(section: Section, key: string): readonly string[] {
 export function rejectUnusedTlsSettings(unused: Section, connection: Section | null, suffix = ''): void {
   const key = unused.keys().find((candidate) => requestsTls(unused, candidate));
   if (key === undefined) return;
-  const replacement = /^(?:tls|ssl)\./.test(key) ? key : 'tls: true';
+  const setting = key.replace(/^credential(?:s\.[^.]*)?\./, '');
+  const replacement = isTlsMaterial(setting) ? setting : 'tls: true';
   // In the options of `ioredis`, the Sentinels may use TLS while the master does not, so `tls: true` would be wrong.
   const hasSentinelTls = connection?.hasValueAtOrBelow('sentinels') === true && clientOnlyNameOf(key) !== null;
   const advice = (own: Section): string =>
