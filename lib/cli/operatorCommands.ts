@@ -103,9 +103,10 @@ function warnIfPrefixIsRepeated(lock: RedisLock, key: string): void {
  */
 async function refuseSeveralOwners(lock: RedisLock, key: string): Promise<void> {
   if (key.endsWith(RUN_MARKER_SUFFIX)) return;
-  const { holders, permits } = await lock.inspect(key);
-  const { quorum } = lock.getStatus();
-  const current = holders.filter(({ masters }) => permits !== undefined || masters.length >= quorum);
+  const { holders, permits, unanswered } = await lock.inspect(key);
+  // A healthy reader may have the rest of its quorum on masters that did not answer.
+  const needed = lock.getStatus().quorum - unanswered.length;
+  const current = holders.filter(({ masters }) => permits !== undefined || masters.length >= needed);
   const owners = new Set(current.map(({ owner }) => owner));
   if (owners.size < 2) return;
   const one =

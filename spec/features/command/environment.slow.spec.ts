@@ -58,7 +58,7 @@ describe('The redlock command, in an unusual environment,', function () {
   });
 
   it('stops the job while redlock is stopped, so that it cannot run alongside the next holder', async () => {
-    const { child, ended } = shell('exec "$@" run job --ttl 3000 -- sh -c "setsid ./work & ./work"');
+    const { child, ended } = shell('exec "$@" run job --ttl 3000ms -- sh -c "setsid ./work & ./work"');
     await work.begun(2);
     await untilWatched(child);
     child.kill('SIGSTOP');
@@ -71,7 +71,7 @@ describe('The redlock command, in an unusual environment,', function () {
   });
 
   it('continues the job after a short stop', async () => {
-    const { child, ended } = shell('exec "$@" run job --ttl 6000000 -- sh -c "setsid ./work & ./work"');
+    const { child, ended } = shell('exec "$@" run job --ttl 6000000ms -- sh -c "setsid ./work & ./work"');
     await work.begun(2);
     await untilWatched(child);
     child.kill('SIGSTOP');

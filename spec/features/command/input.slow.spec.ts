@@ -39,14 +39,30 @@ describe('The redlock command, given awkward input,', function () {
     const file = write(connections(', password: 0012345678901234567'));
     const { code, errors } = await start(['run', 'job', '--config', file, '--', 'echo', 'done'], '').ended;
     expect(code).to.not.equal(0);
-    expect(errors).to.include('needs quotes around the value of password');
+    expect(errors).to.include('line 2: connections.0.password needs quotes');
   });
 
   it('rejects a key prefix with an unexpanded variable', async () => {
     const file = write(`${connections()}options: { key_prefix: "\${APP}:" }\n`);
     const { code, output, errors } = await start(['run', 'job', '--config', file, '--', 'echo', 'done'], '').ended;
     expect([code === 0, output]).to.eql([false, '']);
-    expect(errors).to.include('has parameters such as ${APP}');
+    expect(errors).to.include('options.key_prefix has a variable with $');
+  });
+
+  it("shares the service's lock through its container file and its variables", async () => {
+    const service = await locks.open({ connections: addressesOf(masters), options: { key_prefix: 'shop:' } });
+    await service.acquireLock(null, 'job', LONG);
+    const file = write(
+      '- descriptor: pip-services:lock:redlock:default:1.0\n  connections: {{REDLOCK_CONNECTIONS}}\n' +
+        '  options: { key_prefix: "{{{LOCK_PREFIX}}}", node_timeout: 15000, connect_timeout: 60000 }\n',
+    );
+    const args = ['run', 'job', '--timeout', '0', '--config', file, '--', 'echo', 'done'];
+    const runWith = (...env: readonly string[]): Promise<Ended> =>
+      start(args, undefined, ['env', ...env, ...REDLOCK]).ended;
+
+    expect(await runWith('LOCK_PREFIX=shop:')).to.include({ code: 75, output: '' });
+    expect(await runWith('LOCK_PREFIX=')).to.include({ code: 0, output: 'done\n' });
+    expect(await runWith()).to.include({ code: 64, output: '' });
   });
 
   it('escapes control characters in the names of waiters', async () => {

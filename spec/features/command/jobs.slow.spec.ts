@@ -82,7 +82,7 @@ describe('A job that several hosts start with redlock run', function () {
   it('records the whole period after waiting for the lock', async () => {
     const lock = await locks.open({ connections: addressesOf(masters) });
     const held = await lock.mutex('job').acquire({ autoRenew: true });
-    const { ended } = host('--once-per 10m', './work');
+    const { ended } = host('--once-per 10m --timeout 1h', './work');
     await until(
       async () => ((await lock.inspect('job')).waiters[0]?.waitedMs ?? 0) > 3000,
       'the command has waited for 3 s',
@@ -100,7 +100,7 @@ describe('A job that several hosts start with redlock run', function () {
     it(`waits for the next period without holding the lock, and then records the whole period ${retry}`, async () => {
       const lock = await locks.open({ connections: addressesOf(masters) });
       await oncePer(lock.mutex('job'), 600_000, async () => {});
-      const { child, ended } = host(`--once-per 10m --verbose ${retry}`, 'echo done');
+      const { child, ended } = host(`--once-per 10m --timeout 1h --verbose ${retry}`, 'echo done');
       let stderr = '';
       child.stderr?.on('data', (text: string) => (stderr += text));
       await until(() => stderr.includes('period'), 'the command waits for the next period', PATIENT_MS);

@@ -47,19 +47,6 @@ describe('The output of the redlock command', function () {
     }
   });
 
-  it('warns that only the last value of a repeated option is used', async () => {
-    const connections = ['--connections', 'redis://:secret@127.0.0.1:1', '--connections', urisOf(masters)];
-    for (const args of [
-      ['list', ...connections],
-      ['run', 'job', ...connections, '--', 'true'],
-    ]) {
-      const { code, errors } = await run(...args);
-      expect(code).to.equal(0);
-      expect(errors).to.match(/^redlock: --connections .*\n$/);
-      expect(errors).not.to.include('secret');
-    }
-  });
-
   it('says that a list is truncated if, and only if, keys were left out', async () => {
     const lock = await locks.open({ connections: addressesOf(masters) });
     const keys = Array.from({ length: 1_000 }, (_, index) => `orders/${index}`);

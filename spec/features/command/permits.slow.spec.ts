@@ -69,8 +69,52 @@ describe('The redlock command with semaphores and read locks', function () {
     await Promise.all(holders.map((lock) => lock.acquireLease(null, 'reports', LONG, { places: 5 })));
     expect((await run('inspect', 'reports')).output).to.include('Free permits: 3 of 5');
 
-    expect(JSON.parse((await run('release', 'reports', '--force', '--json')).output)).to.have.lengthOf(2);
+    expect(JSON.parse((await run('release', 'reports', '--force', '--all', '--json')).output)).to.have.lengthOf(2);
     expect(await holders[0]?.inspect('reports')).to.include({ isHeld: false });
+  });
+
+  for (const [kind, options] of Object.entries({ permits: { places: 5 }, readers: { shared: true } })) {
+    it(`releases the ${kind} of several owners only with --all`, async () => {
+      const [first, second] = [await open({ owner: 'web-1' }), await open({ owner: 'web-2' })];
+      for (const lock of [first, second]) await lock.acquireLease(null, 'reports', LONG, options);
+
+      const { code, errors } = await run('release', 'reports', '--force');
+      expect(code).to.equal(64);
+      expect(errors).to.include('--all');
+      expect((await first.inspect('reports')).holders).to.have.lengthOf(2);
+
+      expect(await run('release', 'reports', '--force', '--all')).to.include({ code: 0 });
+      expect(await first.inspect('reports')).to.include({ isHeld: false });
+    });
+
+    it(`releases the ${kind} of one owner without --all`, async () => {
+      const lock = await open({ owner: 'web-1' });
+      for (const context of ['a', 'b']) await lock.acquireLease(context, 'reports', LONG, options);
+      expect(JSON.parse((await run('release', 'reports', '--force', '--json')).output)).to.have.lengthOf(2);
+    });
+  }
+
+  it('counts a reader whose quorum includes a master that does not answer', async () => {
+    const [first, second] = [await open({ owner: 'web-1' }), await open({ owner: 'web-2' })];
+    const isEverywhere = async (): Promise<boolean> =>
+      (await first.inspect('prices')).holders.every((holder) => holder.masters.length === masters.length);
+    for (const lock of [first, second]) await lock.acquireLease(null, 'prices', LONG, { shared: true });
+    await until(isEverywhere, 'every master has both readers', PATIENT_MS);
+    await masters[0]?.command('DEL', 'prices');
+    const uris = `${urisOf(masters.slice(0, 2))},redis://127.0.0.1:1`;
+
+    expect(await start(['release', 'prices', '--force'], uris).ended).to.include({ code: 64, output: '' });
+  });
+
+  it("releases a mutex without --all if a minority has another owner's leftover", async () => {
+    const lock = await open({ owner: 'web-1' });
+    await lock.acquireLease(null, 'job', LONG);
+    const valueOnFirst = (): Promise<unknown> | undefined => masters[0]?.command('GET', 'job');
+    await until(async () => (await valueOnFirst()) !== null, 'the first master has the lock', PATIENT_MS);
+    const leftover = String(await valueOnFirst()).replace('web-1', 'web-2');
+    await masters[0]?.command('SET', 'job', leftover, 'PX', LONG);
+
+    expect(await run('release', 'job', '--force')).to.include({ code: 0 });
   });
 
   it('lists each reader of a key', async () => {

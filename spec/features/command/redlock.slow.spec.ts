@@ -125,7 +125,7 @@ describe('The redlock command', function () {
     const [marker, ready] = [join(folder, 'pid'), join(folder, 'ready')];
     const worker = `trap "" TERM; trap "exit" INT; echo > ${ready}; while :; do sleep 0.1; done`;
     const work = shell(`echo $$ > ${marker}; sh -c '${worker}' >/dev/null 2>&1; true`);
-    const { child, ended } = start(['run', 'job', '--ttl', '6000000', ...work]);
+    const { child, ended } = start(['run', 'job', '--ttl', '6000000ms', ...work]);
     await until(() => existsSync(ready), 'the worker has started', PATIENT_MS);
     child.kill('SIGTERM');
     await until(() => !isRunning(Number(readFileSync(marker, 'utf8'))), 'the script has exited', PATIENT_MS);
@@ -138,7 +138,7 @@ describe('The redlock command', function () {
     // The parent leaves the command's process group and never reaps its child.
     const parent = `exec $(command -v setsid) sh -c "echo \\$\\$ > ${marker}; exec sleep 300"`;
     const work = shell(`(sleep 300 & ${parent}) >/dev/null 2>&1 & exec sleep 300`);
-    const { child, ended } = start(['run', 'job', '--ttl', '6000000', ...work]);
+    const { child, ended } = start(['run', 'job', '--ttl', '6000000ms', ...work]);
     await until(() => existsSync(marker) && readFileSync(marker, 'utf8') !== '', 'the parent has left', PATIENT_MS);
     try {
       child.kill('SIGTERM');
@@ -150,7 +150,7 @@ describe('The redlock command', function () {
 
   it('keeps running after the reader of stderr has closed the pipe', async () => {
     // A TTL this long causes a warning.
-    const { child, ended } = start(['run', 'job', '--ttl', '600000', ...shell('sleep 0.5; echo done')]);
+    const { child, ended } = start(['run', 'job', '--ttl', '600000ms', ...shell('sleep 0.5; echo done')]);
     child.stderr?.destroy();
     expect(await ended).to.include({ code: 0, output: 'done\n' });
   });
@@ -171,7 +171,7 @@ describe('The redlock command', function () {
   it('says when too few masters record the success of a job with --retry', async () => {
     const [marker, end] = [join(folder, 'ready'), join(folder, 'end')];
     const work = shell(`echo > ${marker}; while [ ! -e ${end} ]; do sleep 0.1; done`);
-    const { ended } = start(['run', 'job', '--once-per', '600000', '--retry', '--ttl', '6s', ...work]);
+    const { ended } = start(['run', 'job', '--once-per', '600000ms', '--retry', '--ttl', '6s', ...work]);
     await until(() => existsSync(marker), 'the command has started', PATIENT_MS);
     await Promise.all(masters.slice(1).map((master) => master.kill()));
     writeFileSync(end, '');
@@ -182,7 +182,7 @@ describe('The redlock command', function () {
 
   it('stops the command when the lock is lost', async () => {
     const marker = join(folder, 'pid');
-    const { ended } = start(['run', 'job', '--ttl', '3000', ...shell(`echo $$ > ${marker}; exec sleep 300`)]);
+    const { ended } = start(['run', 'job', '--ttl', '3000ms', ...shell(`echo $$ > ${marker}; exec sleep 300`)]);
     await until(() => existsSync(marker) && readFileSync(marker, 'utf8') !== '', 'the command has started', PATIENT_MS);
     await Promise.all(masters.map((master) => master.kill()));
     const { code, errors } = await ended;

@@ -65,14 +65,20 @@ describe('redlock run', function () {
   });
 
   it('does not run the command again within the period of --once-per', async () => {
-    const oncePer = ['run', 'job', '--once-per', '600000'];
+    const oncePer = ['run', 'job', '--once-per', '600000ms'];
     expect((await run(...oncePer, ...shell('true'))).code).to.equal(0);
-    expect(await run(...oncePer, '--timeout', '0', ...shell('echo never'))).to.include({ code: 75, output: '' });
+    expect(await run(...oncePer, ...shell('echo never'))).to.include({ code: 75, output: '' });
   });
 
   it('grants the lock to the next process after the TTL if the holder was killed', async () => {
     const marker = join(folder, 'held');
-    const holder = start(['run', 'job', '--ttl', '2000', ...shell(`echo > ${marker}; exec sleep 10 >/dev/null 2>&1`)]);
+    const holder = start([
+      'run',
+      'job',
+      '--ttl',
+      '2000ms',
+      ...shell(`echo > ${marker}; exec sleep 10 >/dev/null 2>&1`),
+    ]);
     await until(() => existsSync(marker), 'the lock is held', PATIENT_MS);
     holder.child.kill('SIGKILL');
     expect((await run('run', 'job', ...shell('echo next'))).output).to.equal('next\n');

@@ -24,7 +24,7 @@ describe('The redlock command terminates every process of the job', function () 
   for (const ignoresSignals of [false, true]) {
     it(`before the lock expires in an outage${ignoresSignals ? ', including those that ignore SIGTERM' : ''}`, async () => {
       if (ignoresSignals) writeFileSync(join(work.path, 'stubborn'), '');
-      const { exited, ended } = run('', '--ttl', '3000', '--', 'sh', '-c', EVERYWHERE);
+      const { exited, ended } = run('', '--ttl', '3000ms', '--', 'sh', '-c', EVERYWHERE);
       await work.begun(4);
       await Promise.all(masters.map((master) => master.kill()));
       expect(await exited).to.equal(74);
@@ -38,7 +38,7 @@ describe('The redlock command terminates every process of the job', function () 
   }
 
   it('when the lock is released by force', async () => {
-    const { exited } = run('', '--ttl', '3000', '--', 'sh', '-c', EVERYWHERE);
+    const { exited } = run('', '--ttl', '3000ms', '--', 'sh', '-c', EVERYWHERE);
     await work.begun(4);
     const lock = await locks.open({ connections: addressesOf(masters) });
     await lock.forceRelease('job');
@@ -48,7 +48,7 @@ describe('The redlock command terminates every process of the job', function () 
 
   it('when redlock itself is killed', async () => {
     writeFileSync(join(work.path, 'stubborn'), '');
-    const { child, ended } = run('', '--ttl', '15000', '--', 'sh', '-c', EVERYWHERE);
+    const { child, ended } = run('', '--ttl', '15000ms', '--', 'sh', '-c', EVERYWHERE);
     await work.begun(4);
     child.kill('SIGKILL');
     await until(() => !work.isWorking(), 'the workers have exited', PATIENT_MS);
@@ -83,7 +83,7 @@ describe('The redlock command terminates every process of the job', function () 
   });
 
   it('after SIGTERM, and then releases the lock', async () => {
-    const { child, exited } = run('', '--ttl', '6000000', '--', 'sh', '-c', EVERYWHERE);
+    const { child, exited } = run('', '--ttl', '6000000ms', '--', 'sh', '-c', EVERYWHERE);
     await work.begun(4);
     child.kill('SIGTERM');
     expect(await exited).to.equal(143);
@@ -94,7 +94,7 @@ describe('The redlock command terminates every process of the job', function () 
 
   it('after SIGTERM, even if a script traps it and waits for a worker in another process group', async () => {
     const script = 'trap "echo trap >> log" TERM; timeout 600 ./work; echo after >> log';
-    const { child, ended } = run('', '--ttl', '3000', '--', 'sh', '-c', script);
+    const { child, ended } = run('', '--ttl', '3000ms', '--', 'sh', '-c', script);
     await work.begun();
     child.kill('SIGTERM');
     expect((await ended).code).to.equal(0);
@@ -104,7 +104,7 @@ describe('The redlock command terminates every process of the job', function () 
 
   it('and keeps renewing the lock while stderr is blocked', async () => {
     const script = 'head -c 65536 /dev/zero; ./work';
-    const command = [work.path, ...REDLOCK, 'run', 'job', '--ttl', '6000', '--', 'sh', '-c', script];
+    const command = [work.path, ...REDLOCK, 'run', 'job', '--ttl', '6000ms', '--', 'sh', '-c', script];
     const reader = '{ until [ -e read ]; do sleep 0.1; done; cat > /dev/null; }';
     const { ended } = startQuietly(command, undefined, [
       'sh',
