@@ -12,9 +12,6 @@ const SECTION_TAG = /\{\{\{? *([#^/!])[^{}\n]*\}\}\}?/g;
 const [OPEN, CLOSE] = ['\ufdd0', '\ufdd1'];
 const MASKED_VARIABLE = /\ufdd0\ufdd0(\ufdd0?) *([\w-]+) *\ufdd1+/g;
 
-/** Bounds the memory for a value that repeats a long variable. */
-const MAX_VARIABLES_IN_VALUE = 100;
-
 export interface SectionTag {
   /** Where the tag stood, as an offset in the masked text. */
   readonly offset: number;
@@ -57,8 +54,7 @@ export const hasVariable = (text: string): boolean => text.includes(OPEN);
  * @returns the value as the service reads it, or the reason for refusing it
  */
 export function fillVariables(value: Scalar, yaml: string, isInFlow: boolean, env: NodeJS.ProcessEnv): Scalar | string {
-  const names = [...yaml.matchAll(MASKED_VARIABLE)].map(([, , name = '']) => name);
-  if (names.length > MAX_VARIABLES_IN_VALUE) return `has more than ${MAX_VARIABLES_IN_VALUE} variables`;
+  const names = [...new Set(Array.from(yaml.matchAll(MASKED_VARIABLE), ([, , name = '']) => name))];
   const variables = new Map<string, string>();
   for (const name of names) {
     // A container ignores the case of a name, and takes the first value that is not empty.

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { readConfigFile } from '../../../lib/cli/configFile';
+import { ConfigFile } from '../../../lib/cli/configFile';
 
 const CLI = join(__dirname, '../../../lib/cli');
 
@@ -44,10 +44,11 @@ describe('The cost of redlock --config', () => {
       '[info] a: b: c\n'.repeat(65_000),
       `a0: &a0 { a: 1 }\n${Array.from({ length: 50 }, (_, at) => `a${at + 1}: &a${at + 1} { <<: [*a${at}, *a${at}] }\n`).join('')}`,
       '{{#A}}'.repeat(170_000),
+      `a: &a ${'a'.repeat(900_000)}\nb: [${'*a,'.repeat(4_000)}]`,
     ].map((text, index) => write(`wrong-${index}`, text));
     const program = `
       for (const file of ${JSON.stringify(files)}) {
-        try { require('./configFile.ts').readConfigFile(file, {}); } catch (error) { console.log(error.message); }
+        try { new (require('./configFile.ts').ConfigFile)(file, {}).read(); } catch (error) { console.log(error.message); }
       }`;
 
     expect(run(program).match(/Check that it is the right file/g)).to.have.lengthOf(files.length);
@@ -57,6 +58,6 @@ describe('The cost of redlock --config', () => {
     const lock = { descriptor: 'app:lock:redlock:default:1.0', connection: 'redis://host' };
     const other = Object.fromEntries(Array.from({ length: 10_000 }, (_, index) => [`setting${index}`, 'value']));
 
-    expect(readConfigFile(write('container.json', JSON.stringify([other, lock], null, 2)), {})).to.eql(lock);
+    expect(new ConfigFile(write('container.json', JSON.stringify([other, lock], null, 2)), {}).read()).to.eql(lock);
   });
 });

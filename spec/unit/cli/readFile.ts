@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import { readConfigFile } from '../../../lib/cli/configFile';
+import { ConfigFile } from '../../../lib/cli/configFile';
 import { UsageError } from '../../../lib/cli/exitCodes';
 
 /** The first two lines of a lock in a container's file, and the first line of another component. */
@@ -14,7 +14,7 @@ export function readFile(content: string | Uint8Array, env: NodeJS.ProcessEnv = 
   const folder = mkdtempSync(join(tmpdir(), 'redlock-config-'));
   try {
     writeFileSync(join(folder, 'config'), content);
-    return readConfigFile(join(folder, 'config'), env);
+    return new ConfigFile(join(folder, 'config'), env).read();
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -69,10 +69,6 @@ describe("A variable in a container's file", () => {
 
   it('is refused in a name', () => expectWording(refusalOf(`${LOCK}  {{A}}: 1\n`, { A: 'db' })).to.include('line 3'));
 
-  it('is refused if one value has too many', () => {
-    expect(refusalOf(withPassword('{{A}}'.repeat(101)), { A: 'a' })).to.include('more than 100');
-  });
-
   it('need not be set for a comment or another component', () => {
     expect(readFile(`${CACHE}  a: {{A}}\n${LOCK}  # b: {{B}}\n`)).to.have.all.keys('descriptor', 'connection');
   });

@@ -30,7 +30,7 @@ async function expectLinearWork(size: number, read: (size: number) => unknown): 
 describe('A large configuration file', () => {
   const invalid: readonly (readonly [title: string, size: number, content: (size: number) => string, cause: RegExp])[] =
     [
-      ['unclosed template braces', 400_000, (n) => `a: "${'{{'.repeat(n)}`, /not valid YAML/],
+      ['unclosed template braces', 400_000, (n) => `a: "${'{{'.repeat(n)}`, /too large/],
       ['unclosed variables', 300_000, (n) => `a: "${'${a'.repeat(n)}`, /not valid YAML/],
       ['an unclosed string of escaped quotes', 450_000, (n) => `{"a": "${'\\"'.repeat(n)}`, /not valid YAML/],
       [
