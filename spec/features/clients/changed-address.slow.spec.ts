@@ -25,70 +25,42 @@ describe('A client whose options change', () => {
     proxies[index]?.cut();
   };
 
-  for (const [name, opened, written] of [
-    ['redis', 0, 1],
-    ['redis6', 0, 1],
-    ['redis', 1, 0],
-  ] as const) {
-    it(`keeps the lock on server ${opened} in an outage, after a duplicate of ${name} for the other`, async () => {
+  for (const name of ['redis4', 'redis', 'redis6']) {
+    it(`keeps the lock on its server in an outage, after a duplicate of ${name} for another`, async () => {
       const client = load(name).createClient({ url: urlOf(0) });
-      client.duplicate({ url: urlOf(opened) });
       const lock = await open(client);
-      expect(aboutClient()).to.have.lengthOf(opened);
-      client.duplicate({ url: urlOf(written) });
-      // The lock asks whether the client is open each time that it reads the settings again.
-      const get = spy(() => false);
-      Object.defineProperty(client, 'isOpen', { get });
-      takeDown(opened);
+      client.duplicate({ url: urlOf(1) });
+      // The lock reads the client's `socket` object each time that it reads the settings again.
+      const { socket } = client.options;
+      const get = spy(() => socket);
+      Object.defineProperty(client.options, 'socket', { get });
+      takeDown(0);
       await until(() => get.called, 'the settings have been read again');
-      await proxies[opened]?.accept();
+      await proxies[0]?.accept();
 
-      expect(await serverOf(lock)).to.equal(opened);
-      expect(aboutClient()).to.have.lengthOf(1);
-      expect(aboutClient()[0])
-        .to.include(`lock uses ${host}:${portOf(opened)}`)
-        .and.include(`:${portOf(written)}`);
+      expect(await serverOf(lock)).to.equal(0);
     });
   }
 
-  it('causes a warning if the address is restored while the lock is opening', async () => {
-    const client = load('redis').createClient({ url: urlOf(0) });
-    client.duplicate({ url: urlOf(1) });
-    const lock = locks.create({ connection: client }, collectWarnings(warnings));
-    Object.defineProperty(client, 'isOpen', { get: () => void client.duplicate() });
-
-    expect(await serverOf(lock)).to.equal(1);
-    expect(aboutClient()).to.have.lengthOf(1);
-  });
-
-  const moves: [title: string, make: () => Client, move: (client: Client) => unknown, warningCount: number][] = [
+  const moves: [title: string, make: () => Client, move: (client: Client) => unknown][] = [
     [
       'ioredis gets another port',
       () => new (load('ioredis').default)(urlOf(0), { lazyConnect: true }),
       ({ options }) => (options.port = portOf(1)),
-      0,
-    ],
-    [
-      'redis 4 gets another port',
-      () => load('redis4').createClient({ url: urlOf(0) }),
-      ({ options }) => (options.socket.port = portOf(1)),
-      1,
     ],
     // The next two do what `redis` does when its server announces a move.
     [
       'redis replaces its URL',
       () => load('redis').createClient({ url: urlOf(0) }),
       (client) => client.duplicate(Object.assign(client.options, { url: urlOf(1) })),
-      0,
     ],
     [
       'redis replaces its socket object',
       () => load('redis').createClient({ socket: { host, port: portOf(0) } }),
       ({ options }) => (options.socket = { ...options.socket, port: portOf(1) }),
-      0,
     ],
   ];
-  for (const [title, make, move, warningCount] of moves) {
+  for (const [title, make, move] of moves) {
     it(`takes the lock along if ${title}, and the old server is gone`, async () => {
       const client = make();
       const lock = await open(client);
@@ -96,11 +68,11 @@ describe('A client whose options change', () => {
       takeDown(0);
 
       expect(await serverOf(lock)).to.equal(1);
-      expect(aboutClient()).to.have.lengthOf(warningCount);
+      expect(aboutClient()).to.deep.equal([]);
     });
   }
 
-  it('is named as the cause of DUPLICATE_MASTER', async () => {
+  it('is refused beside its duplicate, with the cause and without its password', async () => {
     const client = load('redis').createClient({ url: urlOf(0).replace('//', '//default:hunter2@') });
     const duplicate = client.duplicate({ url: urlOf(1) });
     const alias = { host, port: masters[1]?.port };
@@ -109,9 +81,8 @@ describe('A client whose options change', () => {
       [duplicate, client],
       [client, alias],
     ]) {
-      // With the restart guard, the first master would wait for its duplicate until the timeout.
-      const opening = locks.open({ connections, options: { restart_guard: 0 } });
-      const { message } = await thrownBy(opening, ConfigException, 'DUPLICATE_MASTER');
+      const opening = locks.open({ connections });
+      const { message } = await thrownBy(opening, ConfigException, 'BAD_CONNECTION');
       expect(message)
         .to.include('socket object')
         .and.include(`:${portOf(0)}`)

@@ -11,12 +11,8 @@ import { addressesOf, GENEROUS_TIMEOUTS, LONG, thrownBy, useMasters } from '../.
 
 describe('A multi-database client of the redis package', () => {
   const masters = useMasters(1);
-  const warnings: string[] = [];
-  const options = { ...GENEROUS_TIMEOUTS, logger: { warn: (text: string) => void warnings.push(text) } };
-  afterEach(() => {
-    warnings.length = 0;
-    sinon.restore();
-  });
+  const options = GENEROUS_TIMEOUTS;
+  afterEach(() => sinon.restore());
 
   for (const [name, lockOnce] of Object.entries<(client: RedisClient) => Promise<void>>({
     RedisLock: async (client) => {
@@ -28,13 +24,14 @@ describe('A multi-database client of the redis package', () => {
       await redlock.using(['key'], LONG, async () => {}).finally(() => closeSharedLocks(redlock.clients));
     },
   })) {
-    it(`works with ${name}, which warns that it does not follow a switch`, async () => {
+    it(`is rejected by ${name}, which accepts a client for one of its databases`, async () => {
       const settings = { url: urisOf(masters) };
-      await lockOnce(createClient(settings));
-      expect(warnings.join()).not.to.include('multi-database');
+      const { client } = createMultiDbClient({ databases: [{ options: settings }] });
 
-      await lockOnce(createMultiDbClient({ databases: [{ options: settings }] }).client);
-      expect(warnings.filter((text) => text.includes('multi-database'))).to.have.length(1);
+      expect((await thrownBy(lockOnce(client), ConfigException, 'BAD_CONNECTION')).message).to.include(
+        'multi-database',
+      );
+      await lockOnce(createClient(settings));
     });
 
     it(`is rejected by ${name} without a connection if it uses Sentinels`, async () => {

@@ -1,4 +1,4 @@
-/** The client is the judge: a lock must be where a key that is written through the client is, or the user is told. */
+/** The client is the judge: a lock must be where a key that is written through the client is, or be refused. */
 import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { expect } from 'chai';
 import { RedisLock } from '../../../lib';
 import { RedisCluster } from '../../support/cluster/RedisCluster';
+import { configMessageOf } from '../../support/configErrorOf';
 import { GENEROUS_TIMEOUTS } from '../../support/locks';
 import { RedisServer } from '../../support/RedisServer';
 import { SentinelServer } from '../../support/SentinelServer';
@@ -94,26 +95,27 @@ describe('The place of a lock that is created from a client', () => {
         const warnings: string[] = [];
         // The other warnings are about the servers, and the connections that the test closes.
         const warn = (line: string): unknown => line.includes('client in') && warnings.push(line);
-        const create = (): RedisLock => new RedisLock(client, { ...GENEROUS_TIMEOUTS, logger: { warn } });
-        if (way.isRejected) return void expect(create).to.throw().with.property('code', 'BAD_CONNECTION');
-        const lock = create();
-        cleanups.push(() => lock.close());
-        await lock.open();
-        if (way.isLazy) await client.connect();
-        await way.after?.(client, scene);
-
-        const compare = async (): Promise<string> => {
+        const open = async (): Promise<RedisLock> => {
+          const lock = new RedisLock(client, { ...GENEROUS_TIMEOUTS, logger: { warn } });
+          cleanups.push(() => lock.close());
+          await lock.open();
+          if (way.isLazy) await client.connect();
+          await way.after?.(client, scene);
+          return lock;
+        };
+        const compare = async (lock: RedisLock): Promise<string> => {
           const [key, expected] = [randomUUID(), await placeOfClient(name, client)];
           const place = await lock.mutex(key, { timeout: 20_000 }).withLock(() => placeOf(key));
-          expect(warnings, warnings.join()).to.have.lengthOf(way.warning ? 1 : 0);
-          if (way.warning) expect(warnings[0]).to.match(way.warning);
+          expect(warnings).to.eql([]);
           if (way.isUnnoticed) expect(place).not.to.equal(expected);
-          else if (way.isTogether ?? !way.warning) expect(place).to.equal(expected);
+          else expect(place).to.equal(expected);
           return place;
         };
-        const first = await compare();
+        if (way.refusal) return void expect(await configMessageOf(() => open().then(compare))).to.match(way.refusal);
+        const lock = await open();
+        const first = await compare(lock);
         await Promise.all(servers().map((server) => server.command('CLIENT', 'KILL', 'TYPE', 'normal')));
-        expect(await compare(), 'the place after a reconnection').to.equal(first);
+        expect(await compare(lock), 'the place after a reconnection').to.equal(first);
       });
     }
   }

@@ -3,6 +3,7 @@ import { Redis } from 'ioredis';
 import { stub } from 'sinon';
 import { type RedisClient, RedisLock } from '../../../lib';
 import { RedisServer } from '../../support/RedisServer';
+import { configMessageOf } from '../../support/configErrorOf';
 import { collectWarnings, GENEROUS_TIMEOUTS } from '../../support/locks';
 import { until } from '../../support/until';
 
@@ -81,11 +82,11 @@ describe('A client that has selected another database', () => {
     expect(warnings).to.deep.equal([]);
   });
 
-  it('locks in that database with redis4 in legacy mode', async () => {
+  it('is refused with redis4 in legacy mode', async () => {
     const client = await connect('redis4', { legacyMode: true });
     await new Promise<void>((resolve) => void client.select(2, resolve));
 
-    expect(await databasesUsedBy(client)).to.deep.equal(['db2']);
+    expect(await configMessageOf(() => open(client))).to.include('has selected database 2');
   });
 
   it('falls back to the configured database with a warning while a command blocks the client', async () => {
@@ -105,19 +106,38 @@ describe('A client that has selected another database', () => {
     expect(count()).to.equal(1);
   });
 
+  it('is refused if its URL has a ?db= that it ignores, and accepted with that database in the path', async () => {
+    const client = await connect('redis', { url: `${url}?db=2` });
+
+    expect(await configMessageOf(() => open(client))).to.match(/\?db=.*Stop all processes/);
+    expect(await databasesUsedBy(await connect('redis', { url: `${url}/2` }))).to.deep.equal(['db2']);
+  });
+
+  it('is refused by an open lock only until it is back, and can still release', async () => {
+    const client = new Redis(url);
+    cleanups.push(() => client.disconnect());
+    const mutex = (await open(client)).mutex('key');
+    const lease = await mutex.acquire();
+    await client.select(2);
+
+    await lease.release();
+    expect(await configMessageOf(() => mutex.acquire())).to.include('has since selected database 2');
+    await client.select(0);
+    expect(await mutex.tryAcquire()).not.to.equal(null);
+  });
+
   for (const name of ['redis', 'redis6']) {
-    for (const [state, used, login] of [
-      ['connected', 'db2', {}],
-      ['not connected', 'db0', null],
-      ['denied CLIENT INFO', 'db0', { username: 'limited', password: 'secret' }],
+    for (const [state, login] of [
+      ['connected', {}],
+      ['not connected', null],
+      ['denied CLIENT INFO', { username: 'limited', password: 'secret' }],
     ] as const) {
-      it(`warns of a database beside a URL with /0, with advice that works, if ${name} is ${state}`, async () => {
+      it(`is refused with a database beside a URL with /0, with advice that works, if ${name} is ${state}`, async () => {
         const databasesWith = async (path: string): Promise<string[]> => {
           const options = { url: url + path, database: 2, ...login };
           return databasesUsedBy(login ? await connect(name, options) : load(name).createClient(options));
         };
-        expect(await databasesWith('/0')).to.deep.equal([used]);
-        expect(warnings.join()).to.include('URL with /2');
+        expect(await configMessageOf(() => databasesWith('/0'))).to.include('connects to database 2');
         await cleanups.pop()?.();
         await server.command('FLUSHALL');
         warnings = [];

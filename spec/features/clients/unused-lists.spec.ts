@@ -30,15 +30,18 @@ describe("A list of servers among a client's options", () => {
     });
   }
 
-  it('applies if running processes may have their locks there, which for Sentinels takes a name', () => {
-    const list = [{ port: 7000 }];
-    const clients = [
-      create.ioredis({ nodes: list }),
-      ...[{ nodes: list }, { sentinels: list, name: 'main' }, { sentinels: list }].map(create.redis),
-    ];
+  const list = [{ port: 7000 }];
+
+  it('is refused if it has the nodes of a cluster', () => {
+    for (const client of [create.ioredis({ nodes: list }), create.redis({ nodes: list })])
+      expect(() => parseConfig(client)).to.throw(/nodes.*Stop all processes/);
+  });
+
+  it('applies if it has Sentinels and comes with a name', () => {
+    const clients = [{ sentinels: list, name: 'main' }, { sentinels: list }].map(create.redis);
     const kinds = parseConfig(clients).connections.map(({ client }) => client?.target().kind);
 
-    expect(kinds).to.deep.equal(['slot', 'slot', 'sentinel', 'tcp']);
+    expect(kinds).to.deep.equal(['sentinel', 'tcp']);
   });
 
   it('makes open fail, and not hang, if it is the empty list of a Sentinel client', async () => {

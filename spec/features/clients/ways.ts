@@ -42,26 +42,23 @@ export interface Way {
   readonly after?: (client: Client, scene: Scene) => unknown;
   /** Whether a client of `redis` connects only after the lock has opened. */
   readonly isLazy?: true;
-  /** The only warning. Without one, the lock must be beside the client's key. */
-  readonly warning?: RegExp;
-  /** Whether the lock must be beside the client's key in spite of the warning. */
-  readonly isTogether?: true;
-  readonly isRejected?: true;
+  /** The message of the refusal. Without one, the lock must be beside the client's key. */
+  readonly refusal?: RegExp;
   /** Whether the manual lists this way as one in which the lock cannot notice the difference. */
   readonly isUnnoticed?: true;
 }
 
 const host = '127.0.0.1';
 const SHARED_SOCKET = /127\.0\.0\.1:\d+.*127\.0\.0\.1:\d+.*socket object.*Stop all processes/;
-const LATE_SELECT = /database 2.*stays in database 0.*Stop all processes/;
-const CLUSTER_DATABASE = /database 2.*always uses database 0.*Stop all processes/;
+const LATE_SELECT = /since selected database 2.*use database 0.*Stop all processes/;
+const CLUSTER_DATABASE = /set to database 2.*use database 0.*Stop all processes/;
 
 const fromUrl = ({ create, url }: Scene): Client => create({ url });
 const fromSocket = ({ create, port }: Scene): Client => create({ socket: { host, port } });
 const ioredis = ({ create, url }: Scene): Client => create(url);
 const select = (client: Client): unknown => client.select(2);
 const duplicateElsewhere = (client: Client, { otherUrl }: Scene): Client => client.duplicate({ url: otherUrl });
-const selected = { warning: /but has selected database/, isTogether: true } as const;
+const SELECTED = /has selected database 2.*Stop all processes/;
 
 const IOREDIS: Record<string, Way> = {
   'a URL': { make: ({ create, url }) => create(`${url}/2`) },
@@ -102,29 +99,27 @@ const IOREDIS: Record<string, Way> = {
   'a select on connecting': {
     make: ioredis,
     before: (client) => client.on('connect', () => void select(client)),
-    warning: LATE_SELECT,
+    refusal: LATE_SELECT,
   },
-  'a late select': { make: ioredis, after: select, warning: LATE_SELECT },
+  'a late select': { make: ioredis, after: select, refusal: LATE_SELECT },
   'a late select that is undone': { make: ioredis, after: (client) => client.select(2).then(() => client.select(0)) },
   Sentinels: { make: ({ create, sentinels }) => create({ sentinels, name: 'locks', db: 2 }) },
   'Sentinels and a late select': {
     make: ({ create, sentinels }) => create({ sentinels, name: 'locks' }),
     after: select,
-    warning: LATE_SELECT,
+    refusal: LATE_SELECT,
   },
   'a cluster': { make: ({ api, node }) => new api.Cluster([node]) },
   // These clients drop the database of a startup node.
   'a cluster whose node has a database': { make: ({ api, node }) => new api.Cluster([{ ...node, db: 2 }]) },
   'a cluster with a database': {
     make: ({ api, node }) => new api.Cluster([node], { redisOptions: { db: 2 } }),
-    warning: CLUSTER_DATABASE,
+    refusal: CLUSTER_DATABASE,
   },
 };
 
 const NODE_REDIS: Record<string, Way> = {
   'a URL': { make: ({ create, url }) => create({ url: `${url}/2` }) },
-  'a select that is still queued': { make: fromUrl, before: (client) => void select(client), ...selected },
-  'a late select': { make: fromUrl, after: select, isUnnoticed: true },
 };
 
 const NODE_REDIS_3: Record<string, Way> = {
@@ -134,14 +129,17 @@ const NODE_REDIS_3: Record<string, Way> = {
   'a confirmed select': {
     make: fromUrl,
     before: (client) => new Promise<void>((resolve) => void client.select('2', resolve)),
-    ...selected,
   },
+  'a select that is still queued': { make: fromUrl, before: (client) => void select(client) },
+  'a late select': { make: fromUrl, after: select, refusal: LATE_SELECT },
 };
 
 const SINCE_NODE_REDIS_4: Record<string, Way> = {
   options: { make: ({ create, port }) => create({ socket: { host, port }, database: 2 }) },
   'a Unix socket': { make: ({ create, path }) => create({ socket: { path }, database: 2 }) },
-  'an awaited select': { make: ({ create, url }) => create({ url, database: 1 }), before: select, ...selected },
+  'an awaited select': { make: ({ create, url }) => create({ url, database: 1 }), before: select, refusal: SELECTED },
+  'a select that is still queued': { make: fromUrl, before: (client) => void select(client), refusal: SELECTED },
+  'a late select': { make: fromUrl, after: select, isUnnoticed: true },
   'only a port': { make: ({ create, port }) => create({ socket: { port } }) },
   'a URL that contradicts the options': {
     make: ({ create, url, otherPort }) => create({ url: `${url}/2`, socket: { port: otherPort }, database: 3 }),
@@ -159,27 +157,27 @@ const SINCE_NODE_REDIS_4: Record<string, Way> = {
     make: fromUrl,
     before: (client, { otherUrl }) => client.duplicate({ url: otherUrl, socket: { ...client.options.socket } }),
   },
-  'the original of a duplicate': { make: fromUrl, before: duplicateElsewhere, warning: SHARED_SOCKET },
-  'the original of a late duplicate': { make: fromUrl, after: duplicateElsewhere, warning: SHARED_SOCKET },
-  'no URL, and a late duplicate': { make: fromSocket, after: duplicateElsewhere, warning: SHARED_SOCKET },
+  'the original of a duplicate': { make: fromUrl, before: duplicateElsewhere, refusal: SHARED_SOCKET },
+  'the original of a late duplicate': { make: fromUrl, after: duplicateElsewhere },
+  'no URL, and a late duplicate': { make: fromSocket, after: duplicateElsewhere },
   'a shared socket object': {
     make: ({ create, url }) => create({ url, socket: { noDelay: true } }),
     before: (client, { create, otherUrl }) => create({ url: otherUrl, socket: client.options.socket }),
-    warning: SHARED_SOCKET,
+    refusal: SHARED_SOCKET,
   },
   'a cluster': { make: ({ api, node }) => api.createCluster({ rootNodes: [{ url: `redis://${host}:${node.port}` }] }) },
 };
 
 const SINCE_NODE_REDIS_5: Record<string, Way> = {
   'a frozen socket object': { make: ({ create, port }) => create({ socket: Object.freeze({ host, port }) }) },
-  'no URL, and a duplicate': { make: fromSocket, before: duplicateElsewhere, warning: SHARED_SOCKET },
+  'no URL, and a duplicate': { make: fromSocket, before: duplicateElsewhere, refusal: SHARED_SOCKET },
   'options that are reused with another URL': {
     make: fromUrl,
     before: (client, { create, otherUrl }) => create(Object.assign(client.options, { url: otherUrl })),
-    warning: SHARED_SOCKET,
+    refusal: SHARED_SOCKET,
   },
   'a view with command options': { make: ({ create, url }) => create({ url: `${url}/2` }).withCommandOptions({}) },
-  'a pool': { make: ({ api, url }) => api.createClientPool({ url }), isRejected: true },
+  'a pool': { make: ({ api, url }) => api.createClientPool({ url }), refusal: /pool/ },
   Sentinels: {
     make: ({ api, sentinels }) =>
       api.createSentinel({ name: 'locks', sentinelRootNodes: sentinels, nodeClientOptions: { database: 2 } }),

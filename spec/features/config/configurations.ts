@@ -209,7 +209,7 @@ export const CONFIGURATIONS: readonly Row[] = [
   [
     'the options of the Go lock of Pip.Services',
     'plain/0/',
-    (s) => [{ connection: s.plain, options: { db_num: 2, cluster: false, max_size: 1000 } }],
+    (s) => [{ connection: s.plain, options: { db_num: 0, cluster: false, max_size: 1000 } }],
   ],
   [
     'a Pip.Services credential with an access key',

@@ -1,99 +1,122 @@
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { spy } from 'sinon';
-import { ConfigParams, Redlock } from '../../../lib';
+import { Descriptor, Redlock, References } from '../../../lib';
 import { parseConfig } from '../../../lib/config/LockConfig';
-import { STOP_FIRST } from '../../../lib/contract/remedies';
+import { haveSameSettings } from '../../../lib/config/reconfiguration';
+import { configErrorOf } from '../../support/configErrorOf';
 import { existsOnAll, GENEROUS_TIMEOUTS, useMasters } from '../../support/locks';
+import { resolveMasters } from '../../support/resolveMasters';
 
-const inherit = (defaults: object, own: object = {}): object => Object.assign(Object.create(defaults) as object, own);
-const namesIn = (warnings: readonly string[]): readonly string[] =>
-  warnings.flatMap((line) => /^(\S+) is ignored because .*inherited/.exec(line)?.[1] ?? []);
-
-class Options {
-  readonly #prefix = 'shop:';
-  get key_prefix(): string {
-    return this.#prefix;
-  }
-  get ttl(): number {
-    throw new Error('LOCK_TTL is not set');
-  }
+/** Creates an object that inherits `defaults` as getters, like an instance of a class. */
+function inherit(defaults: object, own: object = {}): object {
+  const getters = Object.entries(defaults).map(([name, value]) => [name, { get: (): unknown => value }] as const);
+  return Object.assign(Object.create(Object.defineProperties({}, Object.fromEntries(getters))) as object, own);
 }
+
+const merge = (defaults: object, own: object = {}): object => ({ ...own, ...defaults });
 
 describe('A setting that is inherited or a getter of a class', () => {
   const masters = useMasters(1);
   const [host, uri] = ['a', 'redis://a:7000/2'];
   const prefixed = { key_prefix: 'shop:' };
-  const tlsGetter = Object.defineProperty({}, 'tls', { get: () => true });
 
-  const rows: [title: string, config: unknown, names: string[], options?: object][] = [
-    ['the second argument', uri, ['options.ttl', 'options.key_prefix'], new Options()],
-    ['the options', { uri, options: new Options() }, ['options.ttl', 'options.key_prefix']],
-    ['defaults of defaults', uri, ['options.retryCount'], inherit(inherit({ retryCount: 9 }))],
-    ['a hidden property', uri, ['options.quorum'], Object.defineProperty({}, 'quorum', { value: 1 })],
-    ['a whole section', inherit({ options: prefixed }, { uri }), ['options']],
-    ['a section beside a second argument', inherit({ options: prefixed }, { uri }), ['options'], { ttl: 99 }],
-    ['a section with only a logger', inherit({ options: { logger: console } }, { uri }), []],
-    ['a dotted key', inherit({ 'options.key_prefix': 'x' }, { uri }), ['options.key_prefix']],
-    ['the top level', inherit({ db: 2, port: 7000, tls: {} }, { host }), ['db', 'port', 'tls']],
-    ['a connection', { connection: inherit({ database: 2 }, { host }) }, ['connection.database']],
-    ['a list', [uri, inherit({ db: 2 }, { host })], ['connections.1.db']],
-    ['socket options', { socket: inherit({ port: 7000 }, { host }) }, ['socket.port']],
-    ['all masters', inherit({ connections: [uri] }), ['connections']],
-    ['discovery', { connection: inherit({ db: 2 }, { discovery_key: 'k' }) }, ['connection.db']],
-    ['a misplaced prefix', inherit({ keyPrefix: 'x' }, { connections: uri }), ['keyPrefix']],
-    ['a prefix in a connection', [inherit({ keyPrefix: 'x' }, { uri })], ['connections.0.keyPrefix']],
-    ['other names for settings in use', inherit({ database: 0, ssl: true }, { host, db: 0, tls: true }), []],
-    ['a part of the prefix in use', inherit({ keyPrefix: 'shop:' }, { uri }), [], { key_prefix: 'shop:locks:' }],
-    ['an overridden default', uri, [], inherit({ key_prefix: 'other:' }, prefixed)],
-    ['parts of the URI', inherit({ host, port: 7000, db: 2, tls: false }, { uri }), []],
-    ['TLS beside a URI', { connection: inherit({ tls: true }, { uri }) }, ['connection.tls']],
-    ['a TLS section beside a URI', inherit({ ssl: { servername: host } }, { url: uri }), ['ssl']],
-    ['TLS beside a URI that has it', inherit({ tls: true }, { uri: 'rediss://a' }), []],
-    ['TLS that a variable turns off', inherit({ tls: 'false' }, { uri }), []],
-    ['a TLS section that is turned off', inherit({ tls: { enabled: false } }, { uri }), []],
-    ['TLS in a unit test', inherit({ tls: true }, { uri: 'memory://a' }), []],
-    ['a TLS getter beside a host', inherit(tlsGetter, { host }), ['tls']],
-    ['a TLS getter, which may only repeat the URI', inherit(tlsGetter, { uri }), []],
-    ['parts of the socket options', inherit({ host, port: 7000 }, { socket: { host, port: 7000 } }), []],
-    ['a method', inherit({ db: () => 2 }, { host }), []],
-    ['a client', [inherit({ db: 2 }, { options: { host }, duplicate() {} })], []],
-    ['the prefix in use', inherit({ keyPrefix: 'shop:' }, { uri }), [], prefixed],
-    ['options that a logger applies', inherit({ options: { ...prefixed, logger: console } }, { uri }), []],
-    ["the application's settings", inherit({ url: 'https://shop', db: {}, port: 80 }, { connections: uri }), []],
-    ['a URL', [new URL(uri)], []],
-    ['ConfigParams', ConfigParams.fromValue({ connection: { uri }, options: prefixed }), []],
-  ];
-  for (const [title, config, names, options] of rows) {
-    it(`causes ${names.length > 0 ? 'a' : 'no'} warning: ${title}`, () => {
-      expect(namesIn(parseConfig(config, options).warnings)).to.deep.equal(names);
+  const rows: Record<string, (make: typeof merge) => [config: unknown, options?: object]> = {
+    'the second argument': (make) => [uri, make({ ttl: 99, ...prefixed })],
+    'the options': (make) => [{ uri, options: make(prefixed) }],
+    'defaults of defaults': (make) => [uri, make === merge ? prefixed : (Object.create(make(prefixed)) as object)],
+    'a whole section': (make) => [make({ options: prefixed }, { uri })],
+    'a dotted key': (make) => [make({ 'options.quorum': 1 }, { uri })],
+    'the top level': (make) => [make({ db: 2, port: 7000, tls: {} }, { host })],
+    'a connection': (make) => [{ connection: make({ database: 2 }, { host }) }],
+    'a list': (make) => [[uri, make({ db: 2 }, { host: 'b' })]],
+    'a Sentinel': (make) => [{ master_name: 'm', sentinels: [make({ port: 7000 }, { host })] }],
+    'socket options': (make) => [{ socket: make({ port: 7000 }, { host }) }],
+    'all masters': (make) => [make({ connections: [uri] })],
+    'a credential': (make) => [{ uri, credential: make({ username: 'u' }, { password: 'p' }) }],
+    'TLS beside a URI': (make) => [{ connection: make({ tls: true }, { uri }) }],
+    'a TLS section': (make) => [{ uri, tls: make({ ca: 'ca.pem' }) }],
+    'an object behind a proxy': (make) => [new Proxy(make({ tls: true }, { host }), {})],
+  };
+  for (const [title, argumentsFor] of Object.entries(rows)) {
+    it(`applies like an own property in ${title}`, () => {
+      const [inherited, plain] = [parseConfig(...argumentsFor(inherit)), parseConfig(...argumentsFor(merge))];
+
+      expect([haveSameSettings(inherited, plain), inherited.warnings]).to.eql([true, []]);
     });
   }
 
-  it('is not applied, and the warning says where a prefix belongs', () => {
-    const { connections, options, warnings } = parseConfig(
-      inherit({ db: 2 }, { host }),
-      inherit({ ...prefixed, ttl: 99 }),
-    );
-    expect([connections[0]?.endpoint?.db, options.keyPrefix, options.ttlMs]).to.deep.equal([0, '', 30_000]);
-    expect(warnings.join()).to.include('move the locks').and.include('as options.key_prefix');
+  it('applies in a result of discovery and of a credential function', async () => {
+    const resolveAll = async (): Promise<readonly object[]> => [inherit({ db: 2 }, { host })];
+    const references = References.fromTuples(Descriptor.fromString('app:discovery:x:y:1.0'), { resolveAll });
+    const credential = (): object => inherit({ username: 'u' }, { password: 'p' });
+    const [master] = await resolveMasters(null, parseConfig({ discovery_key: 'k', credential }), references);
+
+    expect(master).to.include({ db: 2, username: 'u' });
   });
 
-  it('is never read, because a getter may connect, throw or exit', () => {
-    const get = spy();
-    const names = ['db', 'database', 'port', 'url', 'tls', 'socket', 'cluster', 'ttl', 'key_prefix', 'mailer'];
-    const getters = Object.defineProperties({}, Object.fromEntries(names.map((name) => [name, { get }])));
-    const connection = inherit(getters, { host });
-    for (const config of [connection, { connection }, inherit(getters, { connections: uri })])
-      expect(namesIn(parseConfig(config, inherit(getters)).warnings)).to.include('options.ttl');
-    expect(get.callCount).to.equal(0);
+  it('applies if it is a logger beside other getters', () => {
+    expect(parseConfig(uri, inherit({ ...prefixed, logger: console })).observers().logger).to.equal(console);
   });
 
-  it('is not looked for in a proxy, which may throw for an unknown name as that of envalid does', () => {
+  it('is refused if it is a misplaced prefix, unless the key_prefix contains it', async () => {
+    const config = inherit({ keyPrefix: 'shop:' }, { uri });
+
+    for (const options of [{}, { key_prefix: 'locks:' }])
+      expect((await configErrorOf(() => parseConfig(config, options))).details.get('key')).to.equal('keyPrefix');
+    expect(parseConfig(config, { key_prefix: 'shop:locks:' }).options.keyPrefix).to.equal('shop:locks:');
+  });
+
+  it('passes on its error, because a default in its place could send the password unencrypted', () => {
+    class Connection {
+      readonly host = host;
+      get tls(): object {
+        throw new Error('CA_FILE is not set');
+      }
+    }
+
+    expect(() => parseConfig(new Connection())).to.throw('CA_FILE is not set');
+  });
+
+  const unused: readonly (readonly [own: object, names: readonly string[]])[] = [
+    [{ uri }, ['mailer', 'host', 'ip', 'port', 'path']],
+    [{ host, db: 1 }, ['database', 'path']],
+    [{ connections: uri }, ['db', 'database', 'url', 'socket']],
+    [{ 'connection.host': host }, ['db', 'database', 'url']],
+    [{ host, credentials: [{ password: 'p' }] }, ['credential']],
+  ];
+  for (const [own, names] of unused) {
+    it(`is not read under the names ${names.join(', ')} beside ${JSON.stringify(own)}`, () => {
+      const get = spy();
+      const getters = Object.defineProperties({}, Object.fromEntries(names.map((name) => [name, { get }])));
+      parseConfig(Object.assign(Object.create(getters) as object, own));
+
+      expect(get.callCount).to.equal(0);
+    });
+  }
+
+  it("is left alone if it is the application's connection beside connections", () => {
+    expect(parseConfig(inherit({ connection: new Map() }, { connections: uri })).warnings).to.eql([]);
+  });
+
+  it('is not confused with a method', () => {
+    class Connection {
+      readonly host = host;
+      db(): number {
+        return 2;
+      }
+    }
+
+    expect(parseConfig(new Connection()).connections[0]?.endpoint?.db).to.equal(0);
+  });
+
+  it('is not demanded of a proxy, which may throw for an unknown name as that of envalid does', () => {
     const strict =
       (trap: 'get' | 'has' | 'getOwnPropertyDescriptor') =>
-      (target: object, name: string): never =>
-        (name in target ? Reflect[trap](target, name) : expect.fail(`${name} is not set`)) as never;
+      (target: object, name: string): never => {
+        if (!(name in target)) throw new Error(`${name} is not set`);
+        return Reflect[trap](target, name) as never;
+      };
     const options = new Proxy(
       { retries: 2 },
       { get: strict('get'), has: strict('has'), getOwnPropertyDescriptor: strict('getOwnPropertyDescriptor') },
@@ -101,29 +124,19 @@ describe('A setting that is inherited or a getter of a class', () => {
     expect(new Redlock([new Redis({ host, lazyConnect: true })], { options }).settings.retryCount).to.equal(2);
   });
 
-  it('is not called safe to remove, because the application may have built its client from it', () => {
-    const options = new Options();
-    const client = new Redis({ host, keyPrefix: options.key_prefix, lazyConnect: true });
-    expect(parseConfig(client, options).warnings.join()).to.include('so would removing it').and.include(STOP_FIRST);
-  });
-
   it('is not read again if it has supplied a client, because it may create one each time', () => {
     const get = spy(() => new Redis({ host, lazyConnect: true }));
-    expect(parseConfig(inherit(Object.defineProperty({}, 'connection', { get }))).warnings).to.deep.equal([]);
+    expect(parseConfig(Object.create(Object.defineProperty({}, 'connection', { get }))).warnings).to.deep.equal([]);
     expect(get.callCount).to.equal(1);
   });
 
-  it('causes one warning in the drop-in class, even beside an instance without it', async () => {
+  it('applies in the drop-in class, even beside an instance without it', async () => {
     const client = new Redis(masters[0]?.port ?? 0, '127.0.0.1');
-    const warnings: string[] = [];
-    const own = { ...GENEROUS_TIMEOUTS, logger: { warn: (line: string) => warnings.push(line) } };
-    const plain = new Redlock([client], { options: own });
+    const plain = new Redlock([client], { options: GENEROUS_TIMEOUTS });
     try {
-      for (const key of ['first', 'second']) {
-        const redlock = new Redlock([client], { options: Object.assign(new Options(), own) });
-        expect(await redlock.using([key], 30_000, () => existsOnAll(masters, key))).to.equal(true);
-      }
-      expect(namesIn(warnings)).to.deep.equal(['options.ttl', 'options.key_prefix']);
+      const redlock = new Redlock([client], { options: inherit(prefixed, GENEROUS_TIMEOUTS) });
+      expect(await plain.using(['key'], 30_000, () => existsOnAll(masters, 'key'))).to.equal(true);
+      expect(await redlock.using(['key'], 30_000, () => existsOnAll(masters, 'shop:key'))).to.equal(true);
     } finally {
       await plain.quit();
     }

@@ -114,20 +114,20 @@ describeOnMasters('A lock', (fixture) => {
   });
 
   it('is stored under its prefix and key, with a token and a TTL', async () => {
-    const lock = await open({ key_prefix: 'app: ' });
+    const lock = await open({ key_prefix: 'my app:' });
     await lock.acquireLock('123', 'key', LONG);
-    await until(() => existsOnAll(fixture.running, 'app: key'), 'every master has the lock');
+    await until(() => existsOnAll(fixture.running, 'my app:key'), 'every master has the lock');
 
-    const tokens = await valuesOn(fixture.running, 'app: key');
+    const tokens = await valuesOn(fixture.running, 'my app:key');
     expect(tokens[0]).to.be.a('string').and.have.length.above(15);
     expect(new Set(tokens).size).to.equal(1);
     for (const master of fixture.running) {
-      expect(await master.command('PTTL', 'app: key')).to.be.within(LONG - 10_000, LONG);
+      expect(await master.command('PTTL', 'my app:key')).to.be.within(LONG - 10_000, LONG);
       expect(await master.command('EXISTS', 'key')).to.equal(0);
     }
     await lock.releaseLock('123', 'key');
     await lock.acquireLock('123', 'key', LONG);
-    expect(await valuesOn(fixture.running, 'app: key')).to.not.include(tokens[0]);
+    expect(await valuesOn(fixture.running, 'my app:key')).to.not.include(tokens[0]);
   });
 });
 

@@ -2,7 +2,7 @@ import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { RedisLock } from '../../../lib';
 import { type LockConfig, parseConfig } from '../../../lib/config/LockConfig';
-import { haveSameSettings } from '../../../lib/config/warnings/reconfiguration';
+import { haveSameSettings } from '../../../lib/config/reconfiguration';
 import { nextTick } from '../../support/fakeTimers';
 import { addressesOf, collectWarnings, GENEROUS_TIMEOUTS, LONG, useMasters, valuesOn } from '../../support/locks';
 
@@ -34,20 +34,22 @@ describe('A further call of configure', () => {
   afterEach(() => lock.close());
 
   describe('before open', () => {
-    it('names the options of a first step, and does not apply them', async () => {
-      await openAfter({ options: { key_prefix: 'shop:', retryCount: 7 } }, complete());
+    it('is refused if it drops the prefix of a first step, and applies once it repeats that', async () => {
+      lock.configure({ options: { key_prefix: 'shop:' } });
+      expect(() => lock.configure(complete())).to.throw(/options\.key_prefix.*Stop all processes/);
+      await openAfter(complete({ key_prefix: 'shop:' }));
       await lock.acquireLock(null, 'order', LONG);
 
-      expect(await warnings()).to.have.lengthOf(1);
-      expect(logged.join()).to.include('options.key_prefix').and.include('options.retries').and.include('running');
-      expect(await valuesOn(masters, 'order')).not.to.include(null);
+      expect(await valuesOn(masters, 'shop:order')).not.to.include(null);
     });
 
     for (const [name, value] of Object.entries({ key_prefix: 'a', quorum: 1, restart_guard: 1, drift_factor: 0.1 })) {
-      it(`names ${name} even if the first call was complete, and several have followed`, async () => {
-        await openAfter(complete({ [name]: value }), complete(), complete());
+      it(`is refused if it drops ${name}, even if the first call was complete`, () => {
+        lock.configure(complete({ [name]: value }));
 
-        expect((await warnings()).join()).to.include(`options.${name}`);
+        expect(() => lock.configure(complete()))
+          .to.throw(`options.${name}`)
+          .with.property('code', 'BAD_OPTION');
       });
     }
 
@@ -56,7 +58,6 @@ describe('A further call of configure', () => {
       'the default is asked for': () => [complete({ quorum: 1 }), complete({ quorum: 'majority' })],
       'the prefix is emptied': () => [complete({ key_prefix: 'a' }), complete({ key_prefix: '' })],
       'an alias replaces the option': () => [{ options: { retries: 7 } }, complete({ retryCount: 8 })],
-      'the last call restores the option': () => [complete({ quorum: 1 }), complete(), complete({ quorum: 1 })],
       'a reload removes an option that is not about safety': () => [complete({ retries: 7 }), complete()],
       'a client now supplies the prefix': () => [
         complete({ key_prefix: 'a' }),

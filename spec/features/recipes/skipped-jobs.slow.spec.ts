@@ -134,7 +134,7 @@ describe('A job that nobody else runs', () => {
     const lock = await open();
     const mutex = lock.mutex('job', { timeout: PATIENT_MS });
     const first = await mutex.acquire();
-    const { ended } = start(['run', 'job', '--once-per', '1h', '--', 'echo', 'ran']);
+    const { ended } = start(['run', 'job', '--once-per', '1h', '--timeout', '1h', '--', 'echo', 'ran']);
     const isQueued = async (): Promise<boolean> => (await lock.inspect('job')).waiters.length === 1;
     await until(isQueued, 'the command is waiting', PATIENT_MS);
     await onAll('HSET', MARKER, 'field', 'value');

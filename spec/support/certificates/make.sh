@@ -59,3 +59,11 @@ certify localhost localhost 'subjectAltName=DNS:localhost' -selfsign -keyfile lo
 # A key that is too short for TLS.
 openssl genrsa -out weak.key 512
 certify weak weak 'subjectAltName=DNS:client.test' -cert authority.crt -keyfile "$work/authority.key" -out weak.crt
+
+# Two revocation lists of `renewed`: one that is empty, and one in which it revokes itself.
+as_renewed() { openssl ca -config "$work/ca.cnf" -cert renewed.crt -keyfile renewed.key "$@"; }
+list() { as_renewed -gencrl -crl_lastupdate 20200101000000Z -crl_nextupdate 21200101000000Z -out "$1.crl"; }
+: > "$work/index"
+list empty
+as_renewed -revoke renewed.crt
+list revoked

@@ -167,6 +167,6 @@ describe('A Redis Cluster in a configuration', () => {
 
   it('is ignored with a warning at the top level if connections is set', () => {
     const { warnings } = parseConfig({ cluster: 'a', connections: ['redis://b'] });
-    expectWording(warnings).to.match(/^cluster .* b:6379/);
+    expectWording(warnings).to.match(/^cluster .* ignored/);
   });
 });

@@ -204,10 +204,18 @@ describe('Discovery', () => {
     await resolve({ discovery_key: 'k' }, new Discovery({ k: found }));
     expect(new Set(warnings).size).to.equal(1);
     expect(warnings[0]).to.include('tls.cafile');
+  });
 
-    const withDatabase = ['a', 'b'].map((host) => connection('host', host, 'database', 2));
-    await resolve({ discovery_key: 'k' }, new Discovery({ k: withDatabase }));
-    expect(new Set(warnings).size).to.equal(1);
+  for (const [key, value] of Object.entries({ database: 2, Port: 7000, keyPrefix: 'app:' })) {
+    it(`refuses a result with ${key}, which would be ignored`, async () => {
+      const discovery = new Discovery({ k: [connection('host', 'a', key, value)] });
+      expect((await configErrorOf(() => resolve({ discovery_key: 'k' }, discovery))).details.get('key')).to.equal(key);
+    });
+  }
+
+  it("accepts a result with a registry's own namespace and prefix", async () => {
+    const found = connection('host', 'a', 'port', 1, 'namespace', 'default', 'prefix', '/api');
+    expect(await resolve({ discovery_key: 'k' }, new Discovery({ k: [found] }))).to.have.length(1);
   });
 
   it('warns of a key that resembles a port only if the result has no port', async () => {

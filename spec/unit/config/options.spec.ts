@@ -129,8 +129,8 @@ describe('The options in a configuration', () => {
     expect((await configErrorOf(() => optionsOf({ owner: 'a b' }))).message).to.contain("'a b'");
   });
 
-  it('keep the white space around a key_prefix', () => {
-    expect(optionsOf({ key_prefix: ' a: ' }).keyPrefix).to.equal(' a: ');
+  it('keep the white space inside a key_prefix', () => {
+    expect(optionsOf({ key_prefix: 'a b:' }).keyPrefix).to.equal('a b:');
   });
 
   it('are rejected when they are not a section', async () => {

@@ -39,16 +39,13 @@ describe('A function in the credentials', () => {
       { connections: { a: 'redis://a' }, credentials: { a: () => ({ username: 'u', password: 'p' }) } },
       ['u:p'],
     ],
+    ['beside an inherited user name', { host: 'a', credential: new Login() }, ['u:p']],
     ['in an instance of a class', new Settings(), ['u:p']],
     ['in an object without a prototype', Object.assign(Object.create(null) as object, new Settings()), ['u:p']],
   ];
   for (const [title, source, expected] of good) {
     it(`is accepted ${title}`, async () => expect(await open(source)).to.deep.equal(expected));
   }
-
-  it('is refused in a credential of a class, whose inherited user name would be lost', async () => {
-    expect(await configMessageOf(() => open({ host: 'a', credential: new Login() }))).to.include('credential.password');
-  });
 
   it('is not confused with the promise that it returns', async () => {
     expect(await configMessageOf(() => open({ host: 'a', credential: password() }))).to.include('is a Promise');

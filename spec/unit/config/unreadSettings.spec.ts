@@ -14,44 +14,33 @@ const titleOf = (settings: Settings): string =>
   JSON.stringify(settings, (_, value: unknown) => (value === client ? 'a client' : value));
 
 describe('A setting that nothing reads', () => {
-  const IN_DATABASE = 'a:6379/1';
-  const places: readonly (readonly [settings: Settings, key: string, place: string])[] = [
-    [{ connection, options: { db_num: 2 } }, 'options.db_num', IN_DATABASE],
-    [{ connection, options: { dbIndex: 2 } }, 'options.dbIndex', IN_DATABASE],
-    [{ connection, discovery_key: 'k' }, 'discovery_key', IN_DATABASE],
-    [{ connection, port: 3000 }, 'port', IN_DATABASE],
-    [{ connection, url: 'redis://:hunter2@b' }, 'url', IN_DATABASE],
-    [{ connection, restUrl: 'https://b' }, 'restUrl', IN_DATABASE],
-    [{ connection, redis: { ttl: 1, db: 2, max: 1 } }, 'redis', IN_DATABASE],
-    [{ connection, db: 0 }, 'db', IN_DATABASE],
-    [{ connection, db: 1 }, 'db', IN_DATABASE],
-    [{ connection, database: 'orders' }, 'database', IN_DATABASE],
-    [{ connection, db: { host: 'pg' } }, 'db.host', IN_DATABASE],
-    [{ connection: 'redis://a:7000', options: { port: 6379 } }, 'options.port', 'a:7000/0'],
-    [{ connection, credential: { password: 'p', port: 7000 } }, 'credential.port', IN_DATABASE],
-    [{ connection: { uri: connection, port: 7000 } }, 'connection.port', IN_DATABASE],
-    [{ connection: { uri: connection, prot: 7000 } }, 'connection.prot', IN_DATABASE],
-    [{ connection: { uri: connection, 'host:hunter2': null } }, 'connection.host', IN_DATABASE],
-    [{ connection: 'redis://a:7000', options: { port: 7000 } }, 'options.port', 'a:7000/0'],
-    [{ connection: client, host: 'b' }, 'host', 'a client'],
-    [{ connection: 'redis-cluster://a', nodes: 'b' }, 'nodes', 'a cluster'],
-    [{ connection: { discovery_key: 'k' }, db: 2 }, 'db', 'discovery'],
+  const places: readonly (readonly [settings: Settings, key: string])[] = [
+    [{ connection, discovery_key: 'k' }, 'discovery_key'],
+    [{ connection, port: 3000 }, 'port'],
+    [{ connection, url: 'redis://:hunter2@b' }, 'url'],
+    [{ connection, restUrl: 'https://b' }, 'restUrl'],
+    [{ connection, redis: { ttl: 1, db: 2, max: 1 } }, 'redis'],
+    [{ connection, db: 0 }, 'db'],
+    [{ connection, db: 1 }, 'db'],
+    [{ connection, database: 'orders' }, 'database'],
+    [{ connection, db: { host: 'pg' } }, 'db.host'],
+    [{ connection: 'redis://a:7000', options: { port: 6379 } }, 'options.port'],
+    [{ connection, credential: { password: 'p', port: 7000 } }, 'credential.port'],
+    [{ connection: { uri: connection, port: 7000 } }, 'connection.port'],
+    [{ connection: { uri: connection, prot: 7000 } }, 'connection.prot'],
+    [{ connection: { uri: connection, 'host:hunter2': null } }, 'connection.host'],
+    [{ connection: 'redis://a:7000', options: { port: 7000 } }, 'options.port'],
+    [{ connection: client, host: 'b' }, 'host'],
+    [{ connection: 'redis-cluster://a', nodes: 'b' }, 'nodes'],
+    [{ connection: { discovery_key: 'k' }, db: 2 }, 'db'],
   ];
-  for (const [settings, key, place] of places) {
-    it(`causes a warning that says where the locks are in ${titleOf(settings)}`, () => {
+  for (const [settings, key] of places) {
+    it(`causes a warning that names it in ${titleOf(settings)}`, () => {
       const [warning = '', ...others] = parseConfig(settings).warnings;
       expect([warning.split(' ')[0], others]).to.deep.equal([key, []]);
-      expectWording(warning.split(/[.?] /).at(-1), `the last sentence for ${place}`);
       expect(warning).not.to.include('hunter2');
     });
   }
-
-  it('does not list every one of many masters in its warning', () => {
-    const connections = Array.from({ length: 50 }, (_, index) => `redis://master${index}`);
-    expect(parseConfig({ connections, port: 3000 }).warnings.join())
-      .to.include('master6:')
-      .and.not.include('master7:');
-  });
 
   const others: readonly Settings[] = [
     { connection, name: 'orders' },
@@ -62,17 +51,20 @@ describe('A setting that nothing reads', () => {
     { connection, 'tls:false': null },
     { connection, options: { tls: { enabled: false } } },
     { connection: 'rediss://a', options: { tls: true } },
-    { connection: 'rediss://a?ssl_cert_reqs=required', tls: { rejectUnauthorized: false } },
+    { connection, metrics: { namespace: 'shop' } },
+    { connection, config: { port: 3000 } },
+    { connection, connectionId: 'a' },
+    { connection, options: { namespace: 'app', key_prefix: 'app:' } },
     { connection: { host: 'a', passwrod: 'hunter2' } },
     { connection: { host: 'a', 'password:hunter2': null } },
     { connection, credential: { password: 'p', prefix: 'x' } },
     { connections: [client], 'connections.0.prefix': 'x' },
   ];
   for (const settings of others) {
-    it(`causes a warning that names no place in ${titleOf(settings)}`, () => {
+    it(`causes one warning in ${titleOf(settings)}`, () => {
       const { warnings } = parseConfig(settings);
       expect(warnings).to.have.length(1);
-      expect(warnings[0]).not.to.match(/a:6379| 1 |hunter2/);
+      expect(warnings[0]).not.to.match(/hunter2/);
     });
   }
 
@@ -92,6 +84,14 @@ describe('A setting that nothing reads', () => {
 
   const moving: readonly (readonly [settings: Settings, key: string])[] = [
     [{ connection, db: 2 }, 'db'],
+    [{ connection, options: { db_num: 2 } }, 'options.db_num'],
+    [{ connection: { host: 'a', dbIndex: 2 } }, 'connection.dbIndex'],
+    [{ connection, config: { db: 2 } }, 'config.db'],
+    [{ connection: { host: 'a', config: { db: 2 } } }, 'connection.config.db'],
+    [{ connection, redisOptions: { db: 2 } }, 'redisOptions.db'],
+    [{ connection, namespace: 'app' }, 'namespace'],
+    [{ connection, options: { namespace: 'app' } }, 'options.namespace'],
+    [{ host: 'a', conections: 'redis://a,redis://b,redis://c' }, 'conections'],
     [{ connection: { host: 'a' }, database: '2' }, 'database'],
     [{ connections: 'redis://a/2,redis://b', db: 2 }, 'db'],
     [{ connection, credential: { password: 'p', db: 2 } }, 'credential.db'],
@@ -108,6 +108,26 @@ describe('A setting that nothing reads', () => {
       const { details, message } = await configErrorOf(() => parseConfig(settings));
       expect(details.get('key')).to.equal(key);
       expectWording(message, titleOf(settings)).to.include(key).and.not.include('hunter2');
+    });
+  }
+});
+
+describe('A list of URIs', () => {
+  for (const last of ['redis://c/3', 'redis://c?db=3', 'redis+sentinel://c/main/3']) {
+    it(`is refused if only ${last} at its end names a database`, async () => {
+      const message = await configMessageOf(() => parseConfig(`redis://a,redis://:hunter2@b,${last}`));
+      expect(message).to.include('database 3').and.include('stop all processes');
+    });
+  }
+
+  for (const [list, databases] of [
+    ['redis://a/3,redis://b/3', [3, 3]],
+    ['redis://a/0,redis://b/3', [0, 3]],
+    ['redis://a,redis://b/0', [0, 0]],
+    ['redis://a/3', [3]],
+  ] as const) {
+    it(`is accepted as ${list}`, () => {
+      expect(parseConfig(list).connections.map(({ endpoint }) => endpoint?.db)).to.eql(databases);
     });
   }
 });

@@ -26,9 +26,9 @@ describe('ConfigParams', () => {
     expect(entriesOf(ConfigParams.fromTuples('host'))).to.deep.equal([]);
   });
 
-  it('ignores a list that names no server, so that an update cannot move the locks of a running service', () => {
-    expect(entriesOf(ConfigParams.fromTuples(['options.key_prefix', 'host']))).to.deep.equal([]);
-    expect(entriesOf(ConfigParams.fromTuples(['connection.database', 1]))).to.deep.equal([]);
+  it('refuses a list that names no server, because applying it could move the locks of a running service', () => {
+    expect(() => ConfigParams.fromTuples(['options.key_prefix', 'host'])).to.throw('fromTuples(...list)');
+    expect(() => ConfigParams.fromTuples(['connection.database', 1])).to.throw('Stop all processes');
     for (const key of ['uri', 'connection.ip', 'connections.0.host', 'connection.discovery_key']) {
       expect(entriesOf(ConfigParams.fromTuples(['options.ttl', 50, key, 'a'])), key).to.have.length(2);
     }

@@ -1,10 +1,8 @@
 import { expect } from 'chai';
+import { Redis } from 'ioredis';
 import { parseConfig } from '../../../../lib/config/LockConfig';
-import { parseFile } from '../parseFile';
+import { STOP_FIRST } from '../../../../lib/contract/remedies';
 import { configErrorOf } from '../../../support/configErrorOf';
-import { useWording } from '../../../support/wording';
-
-const expectWording = useWording(__filename);
 
 describe('A mistyped setting that would name another lock', () => {
   const sections: [config: object, key: string, code: string][] = [
@@ -26,60 +24,28 @@ describe('A mistyped setting that would name another lock', () => {
     });
   }
 
-  const emptySections: [config: object, key: string][] = [
-    [{ host: 'a', options: { key_prefix: {} } }, 'options.key_prefix'],
-    [{ host: 'a', options: { key_prefix: [] } }, 'options.key_prefix'],
-    [{ host: 'a', 'options.quorum': {} }, 'options.quorum'],
-    [{ host: 'a', db: {} }, 'db'],
-    [{ connections: [{ host: 'a', port: [] }] }, 'connections.0.port'],
-  ];
-  for (const [config, key] of emptySections) {
-    it(`causes a warning in ${JSON.stringify(config)}`, () => {
-      const { warnings } = parseConfig(config);
-      expectWording(warnings.join().replace(key, 'KEY'), 'an empty section').to.include('KEY');
-    });
-  }
-
-  for (const prefix of ['{billing}:', '{billing}', '[billing]', '{}', '#billing', '&billing', '!billing', 'a // b']) {
-    it(`is rejected in YAML as key_prefix: ${prefix}, and accepted in quotes`, () => {
-      const head = 'connection: redis://a\noptions:\n  key_prefix: ';
-      expect(() => parseFile(`${head}${prefix}\n`)).to.throw(/quotes/);
-      expect(parseFile(`${head}"${prefix}"\n`).options.keyPrefix).to.equal(prefix);
-    });
-  }
-
-  for (const text of [
-    '{ "host": "a", "options": {\n// Shared with billing\n"key_prefix": "billing:" } }',
-    '{ "host": "a",\n/* Shared */ "db": 2 }',
-    '{ "host": "a",\n"db": 2 // Shared\n}',
-    '\n// Shared\n{ "host": "a", "db": 2 }',
-  ]) {
-    it(`is rejected as a comment in ${JSON.stringify(text)}`, () => {
-      expect(() => parseFile(text)).to.throw(/comment.* line 2/);
-    });
-  }
-
-  it('is not confused with slashes in a value, a YAML comment or a blank prefix', () => {
-    expect(parseFile('{ "uri": "redis://a", "options": { "key_prefix": "a // b" } }').warnings).to.deep.equal([]);
-    expect(parseFile('{ uri: unix:///run/redis.sock } # a // b').warnings).to.deep.equal([]);
-    expect(parseFile('host: a\noptions:\n  key_prefix: # none\n').options.keyPrefix).to.equal('');
-  });
-
   for (const [prefix, cause] of [
     ['billing:\n', 'line break'],
     ['billing:\r', 'line break'],
     ['billing: ', 'white space'],
-    ['"billing:"', 'quotes'],
-    ["'billing:'", 'quotes'],
-    ['`billing:`', 'quotes'],
+    ['"billing:"', 'quote'],
+    ["'billing:'", 'quote'],
+    ['`billing:`', 'quote'],
   ] as const) {
-    it(`is used unchanged, with a warning, if it is the prefix ${JSON.stringify(prefix)}`, () => {
-      const { options, warnings } = parseConfig('redis://a', { key_prefix: prefix });
-      expect(options.keyPrefix).to.equal(prefix);
-      expect(warnings).to.have.length(1);
-      expect(warnings[0])
-        .to.include(cause)
-        .and.not.match(/[\r\n]/);
+    it(`is rejected if it is the prefix ${JSON.stringify(prefix)}, in the options or in a client`, async () => {
+      const client = new Redis({ host: 'a', keyPrefix: prefix, lazyConnect: true });
+      for (const config of [{ host: 'a', options: { key_prefix: prefix } }, client]) {
+        const { message } = await configErrorOf(() => parseConfig(config));
+        expect(message)
+          .to.include(cause)
+          .and.include(STOP_FIRST)
+          .and.not.match(/[\r\n]/);
+      }
     });
   }
+
+  it('is rejected, without being quoted, if it is a prefix of 10 MB', async () => {
+    const { message } = await configErrorOf(() => parseConfig('redis://a', { key_prefix: 'x'.repeat(10_000_000) }));
+    expect(message).to.include('options.key_prefix').and.have.length.below(300);
+  });
 });

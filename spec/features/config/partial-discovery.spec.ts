@@ -1,0 +1,54 @@
+import { expect } from 'chai';
+import { Descriptor, type RedisLock, References } from '../../../lib';
+import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../../support/locks';
+import { rejectionOf } from '../../support/waiting';
+
+describe('A process whose discovery returns only some of the masters', () => {
+  const locks = useLocks();
+  const masters = useMasters(5);
+  const logger = { warn: (): void => {} };
+
+  function discovering(count: number, options: object = {}): RedisLock {
+    const resolveAll = async (): Promise<readonly object[]> => addressesOf(masters.slice(0, count));
+    return locks.create(
+      { connection: { discovery_key: 'masters' }, options: { ...GENEROUS_TIMEOUTS, logger, ...options } },
+      References.fromTuples(Descriptor.fromString('app:discovery:x:y:1.0'), { resolveAll }),
+    );
+  }
+
+  async function runWith(count: number): Promise<void> {
+    await discovering(count)
+      .mutex('warm-up', { timeout: LONG })
+      .withLock(() => {});
+  }
+
+  it('does not open with one of three, and locks once it has all of them', async () => {
+    await runWith(3);
+
+    expect(String(await rejectionOf(discovering(1).open()))).to.match(/incomplete.*one of 3/);
+    expect(
+      await discovering(3)
+        .mutex('key')
+        .withLock(() => 'granted'),
+    ).to.equal('granted');
+  });
+
+  it('locks with one of three if its quorum says that this is intended', async () => {
+    await runWith(3);
+
+    expect(await discovering(1, { quorum: 1 }).mutex('key').tryAcquire()).not.to.equal(null);
+  });
+
+  it('locks with one of two, because the others need that master too', async () => {
+    await runWith(2);
+
+    expect(await discovering(1).mutex('key').tryAcquire()).not.to.equal(null);
+  });
+
+  it('does not lock with two of five', async () => {
+    await runWith(5);
+    const attempt = discovering(2, { connect_timeout: 1_000 }).mutex('key').tryAcquire();
+
+    expect(await rejectionOf(attempt)).to.have.property('code', 'NO_QUORUM');
+  });
+});
