@@ -12,12 +12,8 @@ const SECTION_TAG = /\{\{\{? *([#^/!])[^{}\n]*\}\}\}?/g;
 const [OPEN, CLOSE] = ['\ufdd0', '\ufdd1'];
 const MASKED_VARIABLE = /\ufdd0\ufdd0(\ufdd0?) *([\w-]+) *\ufdd1+/g;
 
-export interface SectionTag {
-  /** Where the tag stood, as an offset in the masked text. */
-  readonly offset: number;
-  /** The character after the braces. */
-  readonly sign: string;
-}
+/** Where a tag stood in the masked text, and the character after its braces. */
+export type SectionTag = { readonly offset: number; readonly sign: string };
 
 /** Returns the template as valid YAML with the same lines, and the section tags that were removed from it. */
 export function maskTags(template: string): { readonly text: string; readonly tags: readonly SectionTag[] } {

@@ -44,6 +44,9 @@ describe('The cost of redlock --config', () => {
       '[info] a: b: c\n'.repeat(65_000),
       `a0: &a0 { a: 1 }\n${Array.from({ length: 50 }, (_, at) => `a${at + 1}: &a${at + 1} { <<: [*a${at}, *a${at}] }\n`).join('')}`,
       '{{#A}}'.repeat(170_000),
+      `a: "${'\\q'.repeat(500_000)}"`,
+      `a: &a 1\nb: [${'*a,'.repeat(39_000)}]`,
+      `{ ${'a'.repeat(900_000)}: [${'1,'.repeat(4_000)}] }`,
       `a: &a ${'a'.repeat(900_000)}\nb: [${'*a,'.repeat(4_000)}]`,
     ].map((text, index) => write(`wrong-${index}`, text));
     const program = `

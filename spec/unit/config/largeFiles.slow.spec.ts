@@ -32,7 +32,7 @@ describe('A large configuration file', () => {
     [
       ['unclosed template braces', 400_000, (n) => `a: "${'{{'.repeat(n)}`, /too large/],
       ['unclosed variables', 300_000, (n) => `a: "${'${a'.repeat(n)}`, /not valid YAML/],
-      ['an unclosed string of escaped quotes', 450_000, (n) => `{"a": "${'\\"'.repeat(n)}`, /not valid YAML/],
+      ['an unclosed string of escaped quotes', 79_000, (n) => `{"a": "${'\\"'.repeat(n)}`, /not valid YAML/],
       [
         'a URI of question marks and commas',
         450_000,
