@@ -37,7 +37,7 @@ describe('A TLS setting', () => {
 
   it('applies if it is a list of revoked certificates', async () => {
     const port = await serve('renewed', ['--tls-auth-clients', 'no']);
-    const connectionWith = (list: string): object => {
+    const connectionWith = (list: string): Record<string, unknown> => {
       const tls = { ca: certificatePath('renewed.crt'), servername: 'renewed', crl: [certificatePath(list)] };
       return { connection: { host, port, tls } };
     };

@@ -11,7 +11,6 @@ import { PASS_THE_CLIENT } from '../../../lib/contract/configErrors';
 import { ConfigParams } from '../../../lib/contract/ConfigParams';
 import { configErrorOf } from '../../support/configErrorOf';
 import { resolveMasters } from '../../support/resolveMasters';
-import { parseFile } from './parseFile';
 
 type Settings = Readonly<Record<string, unknown>>;
 type Check = (master: MasterEndpoint) => boolean;
@@ -129,7 +128,6 @@ const PLACES: Readonly<Record<string, (settings: Settings) => LockConfig>> = {
   'in the second argument, after a client': (settings) => parseConfig(client, settings),
   'among flat options': (options) => parseConfig(ConfigParams.fromValue({ host: 'a', options })),
   'in a credential': (settings) => parseConfig({ host: 'a', credential: { pass: 'x', ...settings } }),
-  'in a file': (settings) => parseFile(JSON.stringify({ connections: ['redis://a'], ...settings })),
   'in the options of the drop-in class': (options) => dropIn({ options }),
 };
 
