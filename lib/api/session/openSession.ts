@@ -57,7 +57,7 @@ export async function openSession(request: OpenRequest): Promise<Session> {
     const warnAgain = config.connections.some(({ section }) => section.has('discovery_key')) ? warnOnce : () => {};
     const resolveAgain = (ended: AbortSignal) =>
       resolveMasters(context, config, references, ended, warnAgain, warn).catch((error: unknown) => {
-        if (isException(error) && ['BAD_CONNECTION', 'DUPLICATE_MASTER'].includes(error.code))
+        if (isException(error) && ['BAD_CONNECTION', 'BAD_OPTION', 'DUPLICATE_MASTER'].includes(error.code))
           warnAgain(`The masters cannot be resolved again, so the lock keeps its current ones: ${error.message}`);
         throw error;
       });

@@ -158,8 +158,6 @@ const SINCE_NODE_REDIS_4: Record<string, Way> = {
     before: (client, { otherUrl }) => client.duplicate({ url: otherUrl, socket: { ...client.options.socket } }),
   },
   'the original of a duplicate': { make: fromUrl, before: duplicateElsewhere, refusal: SHARED_SOCKET },
-  'the original of a late duplicate': { make: fromUrl, after: duplicateElsewhere },
-  'no URL, and a late duplicate': { make: fromSocket, after: duplicateElsewhere },
   'a shared socket object': {
     make: ({ create, url }) => create({ url, socket: { noDelay: true } }),
     before: (client, { create, otherUrl }) => create({ url: otherUrl, socket: client.options.socket }),
@@ -170,6 +168,9 @@ const SINCE_NODE_REDIS_4: Record<string, Way> = {
 
 const SINCE_NODE_REDIS_5: Record<string, Way> = {
   'a frozen socket object': { make: ({ create, port }) => create({ socket: Object.freeze({ host, port }) }) },
+  // A client of version 4 would itself move to the other server when it reconnects.
+  'the original of a late duplicate': { make: fromUrl, after: duplicateElsewhere },
+  'no URL, and a late duplicate': { make: fromSocket, after: duplicateElsewhere },
   'no URL, and a duplicate': { make: fromSocket, before: duplicateElsewhere, refusal: SHARED_SOCKET },
   'options that are reused with another URL': {
     make: fromUrl,
@@ -177,7 +178,7 @@ const SINCE_NODE_REDIS_5: Record<string, Way> = {
     refusal: SHARED_SOCKET,
   },
   'a view with command options': { make: ({ create, url }) => create({ url: `${url}/2` }).withCommandOptions({}) },
-  'a pool': { make: ({ api, url }) => api.createClientPool({ url }), refusal: /pool/ },
+  'a pool': { make: ({ api, url }) => api.createClientPool({ url }), refusal: /address cannot be read/ },
   Sentinels: {
     make: ({ api, sentinels }) =>
       api.createSentinel({ name: 'locks', sentinelRootNodes: sentinels, nodeClientOptions: { database: 2 } }),

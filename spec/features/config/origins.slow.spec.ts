@@ -12,13 +12,12 @@ interface Row {
   readonly settings: (uri: string) => object;
   /** What each warning names. If the configuration is rejected, its error names the first. */
   readonly names: readonly string[];
-  /** The code with which a configuration is rejected. */
+  /** The code with which the settings are rejected. */
   readonly code?: string;
-  /** Whether a result of discovery is unusable too. Otherwise it causes only the warnings. */
-  readonly isUnusable?: true;
   /** The warnings about a configuration, if they differ. */
   readonly configuredNames?: readonly string[];
   readonly db?: number;
+  /** The database of a configuration that is accepted, although such a result of discovery is not. */
   readonly configuredDb?: number;
 }
 
@@ -26,20 +25,22 @@ const noHost = { host: '', port: '' };
 const ROWS: readonly Row[] = [
   { title: 'only an address', settings: () => ({ protocol: 'redis' }), names: [] },
   { title: 'a db', settings: () => ({ db: 2 }), names: [], db: 2 },
-  { title: 'a database', settings: () => ({ database: 2 }), names: ['database'], configuredNames: [], configuredDb: 2 },
+  {
+    title: 'a database',
+    settings: () => ({ database: 2 }),
+    names: ['database'],
+    code: 'BAD_CONNECTION',
+    configuredNames: [],
+    configuredDb: 2,
+  },
   { title: 'a database that repeats its db', settings: () => ({ db: 2, database: 2 }), names: [], db: 2 },
   { title: 'a key_prefix', settings: () => ({ key_prefix: 'a:' }), names: ['key_prefix'], code: 'BAD_OPTION' },
-  {
-    title: 'two unsafe settings',
-    settings: () => ({ DB: 2, quorum: 3 }),
-    names: ['DB', 'quorum'],
-    code: 'BAD_CONNECTION',
-  },
-  { title: 'a key that resembles a database', settings: () => ({ db_index: 2 }), names: ['db_index'] },
+  { title: 'a capitalized db', settings: () => ({ DB: 2 }), names: ['DB'], code: 'BAD_CONNECTION' },
+  { title: 'another name for db', settings: () => ({ db_index: 2 }), names: ['db_index'], code: 'BAD_CONNECTION' },
   { title: 'a misspelt password', settings: () => ({ pasword: 'hunter2' }), names: ['pasword'] },
   { title: 'a store_key', settings: () => ({ store_key: 'a' }), names: ['store_key'] },
   { title: 'an option of a client', settings: () => ({ natMap: { a: 'b' } }), names: ['natMap'] },
-  { title: 'an empty db', settings: () => ({ db: {} }), names: ['db'] },
+  { title: 'an empty db', settings: () => ({ db: {} }), names: [] },
   { title: 'a db beside a URI', settings: (uri) => ({ ...noHost, uri: `${uri}/1`, db: 2 }), names: ['db'], db: 1 },
   { title: 'a password in quotes', settings: () => ({ username: 'app', password: '"hunter2"' }), names: ['password'] },
   { title: 'metadata', settings: () => ({ zone: 'a', ttl: 30 }), names: [], configuredNames: ['zone', 'ttl'] },
@@ -50,7 +51,7 @@ const ROWS: readonly Row[] = [
     configuredNames: ['metrics_port'],
   },
   { title: 'a URI that repeats its host and port', settings: (uri) => ({ uri }), names: [] },
-  { title: 'an invalid db', settings: () => ({ db: 'x' }), names: ['db'], code: 'BAD_CONNECTION', isUnusable: true },
+  { title: 'an invalid db', settings: () => ({ db: 'x' }), names: ['db'], code: 'BAD_CONNECTION' },
 ];
 
 describe('A master', () => {
@@ -118,7 +119,8 @@ describe('A master', () => {
       const settings = (): object => ({ ...addressOf(master), ...row.settings(`redis://127.0.0.1:${master.port}`) });
 
       it('is checked in the configuration', async () => {
-        if (row.code !== undefined) return expectRejection(() => create({ connection: settings() }), row);
+        if (row.code !== undefined && row.configuredDb === undefined)
+          return expectRejection(() => create({ connection: settings() }), row);
         const lock = create({ connection: settings() });
         await lock.open(null);
         await expectToLock(lock, row.configuredDb ?? db);
@@ -128,7 +130,7 @@ describe('A master', () => {
       it('is checked when it is discovered', async () => {
         listed = settings();
         const lock = create({ connection: { discovery_key: 'k' } });
-        if (row.isUnusable) return expectRejection(() => lock, row);
+        if (row.code !== undefined) return expectRejection(() => lock, row);
         await lock.open(null);
         await expectToLock(lock, db);
         expectWarnings(names);
@@ -136,7 +138,7 @@ describe('A master', () => {
 
       it('is checked when it is rediscovered', async () => {
         const lock = await openAndMove(settings());
-        if (row.isUnusable) await until(() => lookups > 2, 'discovery is asked a third time');
+        if (row.code !== undefined) await until(() => lookups > 2, 'discovery is asked a third time');
         else await expectToLock(lock, db);
         expectWarnings(names);
       });
@@ -144,12 +146,12 @@ describe('A master', () => {
   }
 
   it('causes its warning only once, however often it is discovered', async () => {
-    listed = { ...addressOf(master), database: 2 };
+    listed = { ...addressOf(master), pasword: 'hunter2' };
     await create({ connection: { discovery_key: 'k' } }).open(null);
     await master.kill();
     await until(() => lookups > 2, 'discovery is asked twice more');
 
-    expectWarnings(['database']);
+    expectWarnings(['pasword']);
   });
 
   it('keeps the password that discovery has moved it with, although it had a store_key before', async () => {

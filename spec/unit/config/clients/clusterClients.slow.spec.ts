@@ -3,6 +3,7 @@ import { parseConfig } from '../../../../lib/config/LockConfig';
 import { formatHostAndPort, type MasterEndpoint } from '../../../../lib/config/MasterEndpoint';
 import { HostileMaster } from '../../../support/HostileMaster';
 import { configErrorOf } from '../../../support/configErrorOf';
+import { configMessageOf } from '../../../support/configErrorOf';
 import { resolveMasters } from '../../../support/resolveMasters';
 
 interface Connecting {
@@ -62,7 +63,7 @@ const maps = [{ [inside]: outside }, (address: string) => (address === inside ? 
 
 describe('The settings of an injected cluster client', () => {
   for (const name of ['ioredis', 'ioredis5', 'ioredis4', 'iovalkey']) {
-    const common = { username: 'u', password: 'p', tls: {}, family: 6, db: 3 };
+    const common = { username: 'u', password: 'p', tls: {}, family: 6, db: 0 };
     const settings: [nodes: unknown, options: object, expected: string][] = [
       [[{ host: 'A' }, { host: 'b', port: '1' }, 7000], {}, 'a:6379,b:1,localhost:7000'],
       [['redis://a', 'b:1', '//c', '7000', 'A:6379'], {}, 'a:6379,b:1,c:6379,localhost:7000'],
@@ -166,11 +167,9 @@ describe('A cluster client of redis that has a database', () => {
     redis6: () => createCluster('redis6', { rootNodes: [{ url: 'redis://a' }], defaults: { database: 2 } }),
   };
   for (const [name, make] of Object.entries(clients)) {
-    it(`leaves the lock in database 0, with a warning: ${name}`, async () => {
-      const warnings: string[] = [];
-      const masters = await resolveMasters(null, parseConfig(make()), null, null, (line) => warnings.push(line));
-      expect(masters.map(({ db }) => db)).to.deep.equal([0, 0, 0]);
-      expect(warnings.join()).to.include('database 2');
+    it(`is refused, because the lock would use database 0: ${name}`, async () => {
+      const message = await configMessageOf(() => resolveMasters(null, parseConfig(make()), null));
+      expect(message).to.include('database 2').and.include('key_prefix');
     });
   }
 });
