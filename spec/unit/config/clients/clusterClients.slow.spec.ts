@@ -2,8 +2,7 @@ import { expect } from 'chai';
 import { parseConfig } from '../../../../lib/config/LockConfig';
 import { formatHostAndPort, type MasterEndpoint } from '../../../../lib/config/MasterEndpoint';
 import { HostileMaster } from '../../../support/HostileMaster';
-import { configErrorOf } from '../../../support/configErrorOf';
-import { configMessageOf } from '../../../support/configErrorOf';
+import { configErrorOf, configMessageOf } from '../../../support/configErrorOf';
 import { resolveMasters } from '../../../support/resolveMasters';
 
 interface Connecting {
