@@ -9,9 +9,8 @@ const CHECK_BRACKETS = 'Check for a missing comma, bracket or closing quote';
 const NON_BREAKING_SPACE = 'has a non-breaking space. Replace it with an ordinary space';
 const JSON_COMMENT =
   'has a comment with // or /*, which YAML and JSON do not allow. Remove it, or put quotes around the value';
-const NEEDS_QUOTES =
-  'needs quotes, because YAML reads a different value without them. ' +
-  'If they change a prefix for the service, stop all processes first';
+export const STOP_IF_MOVED = 'If that changes a prefix or an address for the service, stop all processes first';
+export const NEEDS_QUOTES = `needs quotes, because YAML reads a different value without them. ${STOP_IF_MOVED}`;
 
 const SYNTAX_ADVICE: Partial<Record<ErrorCode, string>> = {
   BLOCK_AS_IMPLICIT_KEY: 'Check the indentation, and put quotes around a value that ends with a colon or contains ": "',
@@ -64,12 +63,13 @@ const NUMBER = /^[-+]?(?:0(?:b[01_]+|o[0-7_]+|x[\da-f_]+)|(?=.*_)\d[\d_]*(?:\.[\
 
 /** Finds a value that YAML does not read as it was typed. For example, `007` becomes 7, and `!secret` is a tag. */
 export function quotingProblem(scalar: Scalar, setting: string, isContainerFile: boolean): string | undefined {
-  const { source = '', value, type, tag, anchor, comment = '' } = scalar;
-  if (!/^!$|:(?:str|int|float|bool|null|binary)$/.test(tag ?? '!')) return NEEDS_QUOTES;
+  const { source = '', value, type, tag = '!', anchor } = scalar;
+  if (!/^!$|:(?:str|int|float|bool|null|binary)$/.test(tag)) return NEEDS_QUOTES;
   if (type !== 'PLAIN' || !TEXT_SETTING.test(setting)) return undefined;
-  const isPrefix = setting.endsWith('key_prefix');
-  const isCutOff = source === '' && (anchor !== undefined || (isPrefix && /^\S/.test(comment)));
+  if (setting.endsWith('key_prefix') && isMisreadPrefix(scalar, isContainerFile)) return NEEDS_QUOTES;
   const isNormalized = (typeof value === 'number' || typeof value === 'boolean') && String(value) !== source;
-  const isDisputed = isContainerFile && isPrefix && tag === undefined && (DATE.test(source) || NUMBER.test(source));
-  return isCutOff || isNormalized || isDisputed ? NEEDS_QUOTES : undefined;
+  return isNormalized || (source === '' && anchor !== undefined) ? NEEDS_QUOTES : undefined;
 }
+
+const isMisreadPrefix = ({ source = '', tag, comment }: Scalar, isContainerFile: boolean): boolean =>
+  source === '' ? /^\S/.test(comment ?? '') : isContainerFile && !tag && (DATE.test(source) || NUMBER.test(source));

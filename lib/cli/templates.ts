@@ -3,6 +3,7 @@
  * parses first, so that a variable can never add a setting, and needs only the variables of the lock.
  */
 import { isScalar, parseDocument, type Scalar } from 'yaml';
+import { STOP_IF_MOVED } from './fileProblems';
 
 const VARIABLE_TAG = /\{\{\{ *[\w-]+ *\}\}\}|\{\{ *[\w-]+ *\}\}/g;
 /** A tag that stands for no value, such as `{{#if NAME}}`, `{{/if}}` or `{{! comment }}`. */
@@ -70,8 +71,6 @@ export function fillVariables(value: Scalar, yaml: string, isInFlow: boolean, en
   const document = parseDocument(isInFlow ? `{ ${pair} }` : pair, { prettyErrors: false, logLevel: 'error' });
   const filled = document.get('value', true);
   if (document.errors.length === 0 && isScalar(filled) && filled.source === literal) return filled;
-  return (
-    `gets characters from ${names.join(' or ')} that YAML reads as syntax. Write "{{{${names[0]}}}}" with double ` +
-    'quotes and three braces. If that changes a prefix or an address for the service, stop all processes first'
-  );
+  const advice = `Write "{{{${names[0]}}}}" with double quotes and three braces. ${STOP_IF_MOVED}`;
+  return `gets characters from ${names.join(' or ')} that YAML reads as syntax. ${advice}`;
 }

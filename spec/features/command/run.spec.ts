@@ -34,13 +34,16 @@ describe('redlock run', function () {
     expect(Number(output)).to.be.above(7);
   });
 
-  it('names the arguments and variables that are not UTF-8, but prints no secret', async () => {
-    const script = 'u=$(printf "\\374"); TOKEN=secret$u exec "$@" run key$u -- true M${u}ller Möller db://a:secret$u@b';
-    const { code, errors } = await start(REDLOCK, undefined, ['sh', '-c', script, 'sh']).ended;
+  it('refuses an argument that is not UTF-8, but only warns of such a variable', async () => {
+    const runLine = (line: string): Promise<Ended> =>
+      start(REDLOCK, undefined, ['sh', '-c', `u=$(printf "\\374"); ${line}`, 'sh']).ended;
 
-    expect(code).to.equal(0);
-    expect(errors).to.match(/UTF-8.*the key.*argument 1.*argument 3.*TOKEN/);
-    expect(errors).not.to.match(/secret|argument 2/);
+    expect(await runLine('exec "$@" run job -- echo M${u}ller')).to.include({ code: 64, output: '' });
+    const { code, output, errors } = await runLine('TOKEN=secret$u exec "$@" run job -- echo Möller');
+    expect([code, output]).to.eql([0, 'Möller\n']);
+    expect(errors)
+      .to.match(/TOKEN.*UTF-8/)
+      .and.not.include('secret');
   });
 
   it('runs commands with the same key one after the other', async () => {
