@@ -150,6 +150,15 @@ export function rejectUnsupportedClient(client: object, path: string): void {
   const isMulti = hasMethod(client, 'exec') && !hasMethod(client, 'duplicate') && !hasMethod(client, 'close');
   if (isPipeline === true || isMulti)
     throw configError(path, 'is a MULTI or a pipeline. Pass the client that created it');
+  rejectSeveralPlaces(client, path);
+  if (isCluster(client) || isSentinelClient(client)) return;
+  const isKnown = hasMethod(client, 'duplicate') && (options ?? connection_options) !== undefined;
+  if (!isKnown) throw configError(path, `is a client whose address cannot be read. ${advice}`);
+  if (options?.Connector)
+    throw configError(path, `is a client with a custom Connector, which the lock cannot reuse. ${advice}`);
+}
+
+function rejectSeveralPlaces(client: object, path: string): void {
   // The `createMultiDb` functions of `redis` 6 return clients that switch servers, and keep their manager in `_mgr`.
   if ('_mgr' in client)
     throw configError(
@@ -158,16 +167,12 @@ export function rejectUnsupportedClient(client: object, path: string): void {
         'Pass the address of the database that all processes are using now instead',
     );
   if (isCluster(client) || isSentinelClient(client)) return;
-  if (usableList(options?.nodes))
+  if (usableList((client as Client).options?.nodes))
     throw configError(
       path,
       'is a client of one server, but has the nodes of a cluster in its options. ' +
         `Remove them, or pass a cluster client. That can move the locks. ${STOP_FIRST}`,
     );
-  const isKnown = hasMethod(client, 'duplicate') && (options ?? connection_options) !== undefined;
-  if (!isKnown) throw configError(path, `is a client whose address cannot be read. ${advice}`);
-  if (options?.Connector)
-    throw configError(path, `is a client with a custom Connector, which the lock cannot reuse. ${advice}`);
 }
 
 /**
