@@ -35,6 +35,10 @@ describe('A file for --config', () => {
     expect(readFile(file)).to.eql(settings);
   });
 
+  it('has no octal numbers, as in a container, even if it declares YAML 1.1', () => {
+    expect(readFile('%YAML 1.1\n---\nhost: a\ndb: 010\n')).to.include({ db: 10 });
+  });
+
   it('may have slashes and non-breaking spaces within values, and a blank prefix', () => {
     expect(readFile('{ uri: unix:///run/redis.sock } # a // b')).to.eql({ uri: 'unix:///run/redis.sock' });
     expect(readFile('host: a\npassword: a\u00a0b')).to.include({ password: 'a\u00a0b' });
@@ -71,6 +75,7 @@ describe('A file for --config', () => {
     ['has an invalid value', 'host: a\noptions:\n  quorum: hunter2\n', /line 3: options.quorum must be/],
     ['has a variable of Compose', 'host: a\npassword: ${PASSWORD:-hunter2}\n', /line 2: password .*\$/],
     ['has a variable of envsubst in the prefix', `${LOCK}  options: { key_prefix: $APP }`, /line 3: options.key_/],
+    ['has a name that is joined to its value', 'host: a\npassword=hunter2: *a\n', /line 2 .*alias/],
     ['has two locks', LOCK + LOCK, /line 3 .*second lock/],
     ['has components but no lock', CACHE, /no Redis lock/],
     ['has too many settings', Array.from({ length: 5001 }, (_, index) => `k${index}: 1\n`).join(''), /too large/],

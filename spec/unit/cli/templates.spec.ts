@@ -43,6 +43,7 @@ describe("A variable in a container's file", () => {
     ['{{A}}', '"hunter2"'],
     ['{{A}}', '!hunter2'],
     ['{{A}}', '[hunter2]'],
+    ['{{A}}', '@hunter2'],
     ['{{{A}}}', 'hunter2\\'],
     ['"{{A}}"', 'hunter2\\n'],
     ['"{{A}}"', 'hunter2"'],
@@ -57,6 +58,8 @@ describe("A variable in a container's file", () => {
     expect(refusalOf('{ host: a, password: {{A}} }', { A: 'a,hunter2' })).to.include('syntax');
     expect(refusalOf(withPassword('{{A}}'), { A: '007' })).to.include('password needs quotes');
   });
+
+  it('stays text after !!str', () => expect(passwordOf('!!str {{A}}', { A: '007' })).to.equal('007'));
 
   it('is refused if it is not set', () => {
     expectWording(refusalOf(withPassword('"{{{SECRET}}}"'))).to.match(/line 4: credential.password .*SECRET/);
@@ -84,6 +87,7 @@ describe("Another tag in a container's file", () => {
     ['around a default value', `${LOCK}  db: {{A}}{{^A}}1{{/A}}\n`, 3],
     ['around a whole value', `${LOCK}  db: {{ #if A }}1{{ /if }}\n`, 3],
     ['around the value of an anchor', `${CACHE}  o: &o\n${IF}    ttl: 100\n${END}${LOCK}  options: *o\n`, 5],
+    ['around an anchor and a comment', `${CACHE}${IF}  a: &a 1 # {{! note }}\n${END}${LOCK}  db: *a\n`, 4],
     ['within the value of an anchor', `${CACHE}  a: &a 1{{#A}}0{{/A}}\n${LOCK}  db: *a\n`, 2],
     ['that includes a file', withPassword('"{{> secret}}"'), 4],
   ] as const) {
