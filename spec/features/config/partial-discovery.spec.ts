@@ -1,7 +1,10 @@
 import { expect } from 'chai';
 import { Descriptor, type RedisLock, References } from '../../../lib';
 import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../../support/locks';
+import { until } from '../../support/until';
 import { rejectionOf } from '../../support/waiting';
+
+const SHORT_GUARD = { restart_guard: 2_000, ttl: 2_000 };
 
 describe('A process whose discovery returns only some of the masters', () => {
   const locks = useLocks();
@@ -16,10 +19,10 @@ describe('A process whose discovery returns only some of the masters', () => {
     );
   }
 
-  async function runWith(count: number): Promise<void> {
-    await discovering(count)
-      .mutex('warm-up', { timeout: LONG })
-      .withLock(() => {});
+  async function runWith(count: number, options: object = {}): Promise<RedisLock> {
+    const lock = discovering(count, options);
+    await lock.mutex('warm-up', { timeout: LONG }).withLock(() => {});
+    return lock;
   }
 
   it('does not open with one of three, and locks once it has all of them', async () => {
@@ -45,10 +48,25 @@ describe('A process whose discovery returns only some of the masters', () => {
     expect(await discovering(1).mutex('key').tryAcquire()).not.to.equal(null);
   });
 
-  it('does not lock with two of five', async () => {
-    await runWith(5);
-    const attempt = discovering(2, { connect_timeout: 1_000 }).mutex('key').tryAcquire();
+  it('locks with one of three once the others have stopped, and their entry has expired', async () => {
+    await (await runWith(3, SHORT_GUARD)).close();
+    const lock = discovering(1, SHORT_GUARD);
+    await until(
+      () =>
+        lock.open().then(
+          () => true,
+          () => false,
+        ),
+      'the lock opens',
+    );
 
-    expect(await rejectionOf(attempt)).to.have.property('code', 'NO_QUORUM');
+    expect(await lock.mutex('key').tryAcquire()).not.to.equal(null);
+  });
+
+  it('excludes the others with two of five, although they have a majority without its masters', async () => {
+    const complete = await runWith(5, SHORT_GUARD);
+    await discovering(2, SHORT_GUARD).mutex('key', { timeout: LONG }).acquire();
+
+    expect(await complete.mutex('key').tryAcquire()).to.equal(null);
   });
 });

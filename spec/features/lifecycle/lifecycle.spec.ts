@@ -113,14 +113,14 @@ describe('A lock', () => {
 
   it('uses a new configuration only after it is opened again', async () => {
     const lock = await locks.open(configOf(0));
-    lock.configure(configOf(1, { key_prefix: 'new: ' }));
+    lock.configure(configOf(1, { key_prefix: 'new:' }));
     await lock.acquireLock('123', 'key', LONG);
-    expect([await isHeldOn(0, 'key'), await isHeldOn(1, 'new: key')]).to.deep.equal([true, false]);
+    expect([await isHeldOn(0, 'key'), await isHeldOn(1, 'new:key')]).to.deep.equal([true, false]);
     await closeAndRelease(lock);
     await lock.open('123');
     await lock.acquireLock('123', 'key', LONG);
 
-    expect([await isHeldOn(0, 'key'), await isHeldOn(1, 'new: key')]).to.deep.equal([false, true]);
+    expect([await isHeldOn(0, 'key'), await isHeldOn(1, 'new:key')]).to.deep.equal([false, true]);
     expect(lock.getStatus().masters.map(({ address }) => address)).to.deep.equal([`127.0.0.1:${masters[1]?.port}`]);
   });
 
