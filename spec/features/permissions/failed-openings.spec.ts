@@ -76,12 +76,12 @@ describe('The warning of a lock that cannot open', () => {
 
   it('is logged again after the lock has opened and closed, if it is about a setting', async () => {
     await setRules('~*');
-    lock.configure({ connections: [uri], options: { ...options, idle_timeout: 1 } });
+    lock.configure({ connections: [uri], connection: 'redis://unused', options });
     await lock.open(null);
     await lock.close(null);
     await lock.open(null);
 
-    expect(warnings.filter((line) => line.includes('idle_timeout'))).to.have.lengthOf(2);
+    expect(warnings.filter((line) => line.includes('connection is ignored'))).to.have.lengthOf(2);
   });
 
   it('does not keep an open lock from repeating its warnings', async () => {
