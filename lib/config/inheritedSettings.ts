@@ -3,6 +3,8 @@ import { isRedisClient } from '../contract/ConfigParams';
 import { CONNECTION_KEYS, SERVER_LIST_KEYS } from './ConnectionConfig';
 import { AUTH_KEYS, CREDENTIAL_KEYS } from './credentials';
 import { KNOWN_OPTIONS } from './LockOptions';
+import { normalizeKey } from './Section';
+import { FOREIGN_NAMES } from './spelling';
 import { TLS_FILE_KEYS, TLS_KEYS } from './tls/tls';
 
 const ANYWHERE = ['tls', 'ssl', ...TLS_FILE_KEYS, 'key_prefix', 'keyPrefix'];
@@ -25,6 +27,10 @@ const NAMES = new Map<string, readonly string[]>([
   ['ssl', TLS],
   ...['server', ...SERVER_LIST_KEYS].map((kind) => [kind, ['host', 'port']] as const),
 ]);
+
+/** The kinds of section in which another spelling, such as `useTls` or `db_num`, is applied or refused. */
+const CHECKED_KINDS = ['', 'connection', 'options'];
+const TLS_REQUEST = /^(?:use|enable)?(?:tls|ssl)(?:enabled)?$/;
 
 /** The kind of the entries of each list. In other sections, the name of a setting is its kind. */
 const ENTRY_KINDS = new Map([
@@ -61,7 +67,9 @@ export function withInherited<T>(section: T, kind: string, depth = 0): T {
   const isOverridden = (name: string): boolean => (OVERRIDDEN_BY.get(name) ?? []).some((other) => Boolean(read(other)));
   const own = Object.keys(section);
   const hasConnections = kind === '' && [...own, ...SECTIONS.filter(has)].some(isConnections);
-  const inherited = [...new Set(hasConnections ? SHARED : NAMES.get(kind))]
+  const known = hasConnections ? SHARED : (NAMES.get(kind) ?? []);
+  const otherSpellings = CHECKED_KINDS.includes(kind) ? namesOf(prototype).filter(isOtherSpelling) : [];
+  const inherited = [...new Set([...known, ...otherSpellings])]
     .filter((name) => has(name) && !own.includes(name) && !isMethod(section, name) && !isOverridden(name))
     .map((name) => [name, read(name)] as const)
     .filter(([, value]) => value !== undefined);
@@ -72,6 +80,17 @@ export function withInherited<T>(section: T, kind: string, depth = 0): T {
   ]);
   const isSame = inherited.length === 0 && copies.every(([, copy], index) => Object.is(copy, given[index]?.[1]));
   return isSame ? section : (Object.fromEntries(copies) as T);
+}
+
+/** A `database` beside the connections is more likely to be the application's. */
+function isOtherSpelling(name: string): boolean {
+  const spelling = normalizeKey(name);
+  return TLS_REQUEST.test(spelling) || name === 'namespace' || (FOREIGN_NAMES.has(spelling) && name !== 'database');
+}
+
+function namesOf(prototype: object | null): readonly string[] {
+  if (prototype === null || prototype === Object.prototype) return [];
+  return [...Object.getOwnPropertyNames(prototype), ...namesOf(Object.getPrototypeOf(prototype) as object | null)];
 }
 
 const isConnections = (key: string): boolean => /^connections?(?:\.|$)/.test(key);

@@ -31,7 +31,7 @@ describe('The output of the redlock command', function () {
     const impostor = createServer((socket) => {
       const replyToEach = (commands: Buffer): void => {
         const count = String(commands).match(/^\*\d+\r$/gm)?.length ?? 0;
-        socket.write('-BUSY \x1b[2J closed\r\n'.repeat(count));
+        socket.write('-ERR \x1b[2J closed\r\n'.repeat(count));
       };
       socket.on('error', () => {}).on('data', replyToEach);
     }).listen(0, '127.0.0.1');

@@ -35,6 +35,10 @@ describe('A setting that is inherited or a getter of a class', () => {
     'all masters': (make) => [make({ connections: [uri] })],
     'a credential': (make) => [{ uri, credential: make({ username: 'u' }, { password: 'p' }) }],
     'TLS beside a URI': (make) => [{ connection: make({ tls: true }, { uri }) }],
+    'another spelling of the TLS flag': (make) => [make({ useTls: true }, { host })],
+    'defaults of defaults for that flag': (make) => [
+      make === merge ? { host, TLS: true } : Object.assign(Object.create(make({ TLS: true })) as object, { host }),
+    ],
     'a TLS section': (make) => [{ uri, tls: make({ ca: 'ca.pem' }) }],
     'an object behind a proxy': (make) => [new Proxy(make({ tls: true }, { host }), {})],
   };
@@ -66,6 +70,18 @@ describe('A setting that is inherited or a getter of a class', () => {
       expect((await configErrorOf(() => parseConfig(config, options))).details.get('key')).to.equal('keyPrefix');
     expect(parseConfig(config, { key_prefix: 'shop:locks:' }).options.keyPrefix).to.equal('shop:locks:');
   });
+
+  for (const [name, value] of Object.entries({ tlsEnabled: true, db_num: 2, prefix: 'shop:', namespace: 'shop' })) {
+    it(`is refused as ${name}, like an own property`, async () => {
+      const setting = { [name]: value };
+      const placements: [unknown, object?][] = [
+        [inherit(setting, { host })],
+        [{ connection: inherit(setting, { host }) }],
+        [{ host }, inherit(setting)],
+      ];
+      for (const args of placements) expect((await configErrorOf(() => parseConfig(...args))).message).to.include(name);
+    });
+  }
 
   it('passes on its error, because a default in its place could send the password unencrypted', () => {
     class Connection {

@@ -54,6 +54,8 @@ describe('A setting that nothing reads', () => {
     { connection, metrics: { namespace: 'shop' } },
     { connection, config: { port: 3000 } },
     { connection, connectionId: 'a' },
+    { connection, connectors: 'a' },
+    { connection, collections: 'a' },
     { connection, options: { namespace: 'app', key_prefix: 'app:' } },
     { connection: { host: 'a', passwrod: 'hunter2' } },
     { connection: { host: 'a', 'password:hunter2': null } },
