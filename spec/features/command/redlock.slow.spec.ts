@@ -149,8 +149,15 @@ describe('The redlock command', function () {
   });
 
   it('keeps running after the reader of stderr has closed the pipe', async () => {
-    // A TTL this long causes a warning.
-    const { child, ended } = start(['run', 'job', '--ttl', '600000ms', ...shell('sleep 0.5; echo done')]);
+    // With --verbose, a period this short causes a warning.
+    const { child, ended } = start([
+      'run',
+      'job',
+      '--once-per',
+      '500ms',
+      '--verbose',
+      ...shell('sleep 0.5; echo done'),
+    ]);
     child.stderr?.destroy();
     expect(await ended).to.include({ code: 0, output: 'done\n' });
   });
