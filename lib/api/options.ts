@@ -76,8 +76,8 @@ export interface LeaseOptions extends TryLeaseOptions {
    */
   readonly timeout?: number | null | undefined;
   /**
-   * Cancels the wait, which throws the signal's reason once the requests in flight of all calls with this signal have
-   * ended. It has no effect once the call has returned the lock.
+   * Cancels the wait, which throws the signal's reason once the requests in flight of this `RedisLock`'s calls with
+   * this signal have ended. It has no effect once the call has returned the lock.
    */
   readonly signal?: CancelSignal | null | undefined;
 }
