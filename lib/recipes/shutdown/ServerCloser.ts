@@ -18,10 +18,7 @@ const LINGER_MS = 250;
 /** How long a WebSocket stays open for an answer that has not reached its socket yet, as while it is compressed. */
 const ANSWER_MS = 250;
 
-/** The methods of a response through which all changes of its headers pass, including those of `writeHead`. */
-const HEADER_METHODS = ['setHeader', 'appendHeader', 'removeHeader'] as const;
-
-type HeaderMethod = (this: ServerResponse, ...args: unknown[]) => ServerResponse;
+type WriteHead = (this: ServerResponse, ...args: unknown[]) => ServerResponse;
 
 export class ServerCloser {
   #isClosing = false;
@@ -126,19 +123,27 @@ export class ServerCloser {
 
 /**
  * A keep-alive connection would bring one request after another. Event streams and proxies set `Connection: keep-alive`
- * themselves. Node.js lets that header override `shouldKeepAlive`, and has no event before it sends the headers, so the
- * response has to ignore such a change.
+ * themselves, and Node.js lets that header override `shouldKeepAlive`. So the header is replaced in `writeHead`, which
+ * also sends implicit headers. After an earlier `setHeader`, that method would reject a list of pairs, and on
+ * Node.js 20 keep only the last of several cookies.
  */
 function endKeepAlive(response: ServerResponse): void {
   if (response.headersSent) return;
-  response.setHeader('connection', 'close');
-  for (const method of HEADER_METHODS) {
-    const ownMethod = Object.getOwnPropertyDescriptor(response, method)?.value as HeaderMethod | undefined;
-    response[method] = (name: string, ...rest: unknown[]): ServerResponse => {
-      if (/^connection$/i.test(name)) return response;
-      // Express replaces the prototype after this, with one on which the application may have overridden the method.
-      const prototype = Object.getPrototypeOf(response) as Record<typeof method, HeaderMethod>;
-      return (ownMethod ?? prototype[method]).call(response, name, ...rest);
-    };
-  }
+  const ownMethod = Object.getOwnPropertyDescriptor(response, 'writeHead')?.value as WriteHead | undefined;
+  response.writeHead = (status: number, reason?: unknown, headers?: unknown): ServerResponse => {
+    const rest = typeof reason === 'string' ? [reason, withClose(headers)] : [withClose(headers ?? reason)];
+    // Express replaces the prototype after this, with one on which the application may have overridden the method.
+    const prototype = Object.getPrototypeOf(response) as { writeHead: WriteHead };
+    return (ownMethod ?? prototype.writeHead).call(response, status, ...rest);
+  };
+}
+
+/** Returns the headers in their own form: an object, a list of pairs, or a flat list of names and values. */
+function withClose(headers: unknown): object {
+  const isOther = ([name]: readonly unknown[]): boolean => !/^connection$/i.test(String(name));
+  const replace = (pairs: readonly unknown[][]): unknown[][] => [...pairs.filter(isOther), ['connection', 'close']];
+  if (!Array.isArray(headers) || headers.length === 0)
+    return Object.fromEntries(replace(Object.entries(headers ?? {}))) as object;
+  if (Array.isArray(headers[0])) return replace(headers as unknown[][]);
+  return replace(headers.flatMap((_, index) => (index % 2 === 0 ? [headers.slice(index, index + 2)] : []))).flat();
 }

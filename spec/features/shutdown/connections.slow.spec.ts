@@ -61,24 +61,41 @@ describe('During a shutdown,', function () {
     });
   }
 
-  it('a response keeps an override of setHeader on a prototype that it gets later, as in Express', async () => {
+  it('a response keeps an override of writeHead on a prototype that it gets later, as in Express', async () => {
     const service = await build(`
       ${serverWith(`
         await charge();
         const base = Object.getPrototypeOf(response);
         Object.setPrototypeOf(response, {
           __proto__: base,
-          setHeader(name, value) { return base.setHeader.call(this, name, value + ' overridden'); },
+          writeHead(...args) { return base.writeHead.apply(this.setHeader('x-mark', 'overridden'), args); },
         });
-        response.setHeader('x-mark', 'a').end();`)}
+        response.end();`)}
       shutDownOnSignal(lock, { stop: [server] });`)();
     const response = service.request();
     await service.process.printed('working');
     await service.signal();
     service.finishWork();
 
-    expect((await response).headers).to.include({ connection: 'close', 'x-mark': 'a overridden' });
+    expect((await response).headers).to.include({ connection: 'close', 'x-mark': 'overridden' });
   });
+
+  for (const [form, headers] of [
+    ['pairs', "[['set-cookie', 'a=1'], ['Connection', 'keep-alive'], ['set-cookie', 'b=2']]"],
+    ['a flat list', "['set-cookie', 'a=1', 'Connection', 'keep-alive', 'set-cookie', 'b=2']"],
+  ]) {
+    it(`a response keeps the cookies that writeHead gets as ${form}`, async () => {
+      const service = await build(`
+        ${serverWith(`await charge(); response.writeHead(200, ${headers}).end();`)}
+        shutDownOnSignal(lock, { stop: [server] });`)();
+      const response = service.request();
+      await service.process.printed('working');
+      await service.signal();
+      service.finishWork();
+
+      expect((await response).headers).to.deep.include({ connection: 'close', 'set-cookie': ['a=1', 'b=2'] });
+    });
+  }
 
   /** Starts a service that answers each message with its work, and a client whose message it is working on. */
   async function startWebSocket(scheme: 'ws' | 'wss', more: string, variables: NodeJS.ProcessEnv = {}) {
