@@ -84,10 +84,10 @@ export class Shutdown {
     await this.#runTogether(this.#stops);
     hasHadWork ||= areInUse(this.#locks);
     await this.#serveCalls();
-    if (hasHadWork && !areInUse(this.#locks)) {
-      // A WebSocket's timers run until it is disconnected. If the lock had closed by then, they would fail, and an
-      // unhandled rejection would skip `cleanUp`. What they start meanwhile is served like any other call.
-      await this.#disconnect(true);
+    if (!areInUse(this.#locks)) {
+      // A WebSocket's timers run until it is disconnected, and its `close` listeners then. If the lock had closed, they
+      // would fail, and an unhandled rejection would skip `cleanUp`. What they start is served like any other call.
+      await this.#disconnect(hasHadWork);
       await this.#serveCalls();
     }
     const hasLateWork = areInUse(this.#locks);
