@@ -1,6 +1,6 @@
 /**
- * What a shutdown does for stdout and stderr. Nothing here may run before the signal: the first use of `process.stdout`
- * makes a pipe non-blocking, and `writeSync` would then write only a part of a large text.
+ * What a shutdown does for stdout and stderr. It must not be the first to use them while work is running. That makes a
+ * pipe non-blocking, so `writeSync`, and a child process that has inherited the pipe, would fail with EAGAIN.
  */
 import { errorMonitor } from 'node:events';
 import type { Writable } from 'node:stream';
@@ -19,11 +19,27 @@ const ignore = (): void => {};
  * other error, such as a full disk, keeps its usual effect, or work whose output is lost would seem to have succeeded.
  */
 export function tolerateMissingReaders(): void {
-  for (const stream of outputStreams()) {
-    stream.on(errorMonitor, ({ code }: NodeJS.ErrnoException) => {
-      if (READER_IS_GONE.has(code)) stream.once('error', ignore);
-    });
-  }
+  onceInUse('stdout', 1, tolerateMissingReader);
+  onceInUse('stderr', 2, tolerateMissingReader);
+}
+
+function tolerateMissingReader(stream: Writable): void {
+  stream.on(errorMonitor, ({ code }: NodeJS.ErrnoException) => {
+    if (READER_IS_GONE.has(code)) stream.once('error', ignore);
+  });
+}
+
+/** Node.js creates each stream in a getter, and only its list of handles shows whether that has run for a pipe. */
+function onceInUse(name: 'stdout' | 'stderr', fd: number, use: (stream: Writable) => void): void {
+  const descriptor = Object.getOwnPropertyDescriptor(process, name);
+  const handles = (process as { _getActiveHandles?(): readonly { fd?: number }[] })._getActiveHandles?.() ?? [];
+  if (descriptor?.get === undefined || handles.some((handle) => handle.fd === fd)) return use(process[name]);
+  const get = (): Writable => {
+    Object.defineProperty(process, name, descriptor);
+    use(process[name]);
+    return process[name];
+  };
+  Object.defineProperty(process, name, { ...descriptor, get });
 }
 
 /**
