@@ -13,7 +13,7 @@ import { stoppingController } from './shutdown/stoppingController';
 const OPTION_NAMES = ['stop', 'cleanUp', 'deadline'];
 
 const REDLOCK_REMEDY =
-  'The work under a Redlock is not waited for. Pass new RedisLock() instead, and await that work in a function of stop';
+  'Pass new RedisLock() instead. The routines of using() are waited for. Await any other work in a function of stop';
 
 /** The options of {@link shutDownOnSignal}. */
 export interface ShutdownOptions {

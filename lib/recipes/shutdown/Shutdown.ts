@@ -2,6 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Server } from 'node:http';
 import { isMainThread } from 'node:worker_threads';
+import { runningCallbacks } from '../../api/addOns';
 import type { Lock } from '../../api/Lock';
 import { InFlight } from '../../runtime/InFlight';
 import { settlesWithin } from '../../runtime/sleep';
@@ -92,9 +93,19 @@ export class Shutdown {
     }
     const hasLateWork = areInUse(this.#locks);
     await this.#runTogether([...this.#locks].map((lock) => ({ name: 'the drain', run: () => drain(lock) })));
+    // The callbacks that are left run under other locks. They get only half of the time, because `cleanUp` may be what
+    // ends them.
+    const run = (): Promise<unknown> => settlesWithin(runningCallbacks.waitUntilIdle(), this.#remainingMs() / 2);
+    await this.#runTogether([{ name: 'the callbacks under other locks', run }]);
     await this.#disconnect(hasLateWork);
     for (let step = this.#cleanUps.shift(); step !== undefined; step = this.#cleanUps.shift())
       await this.#runTogether([step]);
+    if (runningCallbacks.count > 0) {
+      console.error(
+        `The shutdown cuts off ${runningCallbacks.count} callbacks of withLock or using. Await them in stop`,
+      );
+      process.exitCode = 1;
+    }
     // All work has finished, so a reader that is still behind at the deadline does not make the shutdown a failure.
     clearTimeout(deadline);
     await this.#runTogether([{ name: 'the reader of the output', run: () => flushOutput(this.#remainingMs()) }]);
