@@ -25,7 +25,10 @@ export function tolerateMissingReaders(): void {
 
 function tolerateMissingReader(stream: Writable): void {
   stream.on(errorMonitor, ({ code }: NodeJS.ErrnoException) => {
-    if (READER_IS_GONE.has(code)) stream.once('error', ignore);
+    if (!READER_IS_GONE.has(code)) return;
+    stream.once('error', ignore);
+    // What was lost may have been data.
+    if ((stream as { fd?: number }).fd === 1) process.exitCode ||= 1;
   });
 }
 
