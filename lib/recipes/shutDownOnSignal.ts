@@ -33,12 +33,15 @@ export interface ShutdownOptions {
  *
  * 1. The returned signal fires, every `campaign` stops, and the entries of `stop` begin. A primary of `node:cluster`
  *    passes the signal on, and waits for its workers.
- * 2. It waits until no lock is held or awaited, for at most half of the time that is left until the deadline.
+ * 2. It waits until no lock is held or awaited, for at most half of the time that is left until the deadline. That
+ *    includes the callbacks of `withLock` and `using` under any other lock. It then disconnects the WebSockets, and
+ *    serves the calls of their `close` listeners.
  * 3. It closes the lock, and waits for the remaining holders.
  * 4. It awaits `cleanUp`, gives a pipe up to a second to take the remaining output, and exits.
  *
- * A step that fails is printed and makes the exit code 1, but cuts nothing short. At the deadline, or at a Ctrl+C more
- * than a second after the first signal, the process prints what it was waiting for, and exits with 1.
+ * A step that fails is printed and makes the exit code 1, but cuts nothing short. The code is also 1 if stdout loses
+ * its reader, or if a callback is still running at the exit. At the deadline, or at a Ctrl+C more than a second after
+ * the first signal, the process prints what it was waiting for, and exits with 1.
  *
  * Further calls add to the same shutdown. The latest `cleanUp` runs first, and the latest `deadline` applies.
  *

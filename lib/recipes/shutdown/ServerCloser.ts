@@ -18,6 +18,9 @@ const LINGER_MS = 250;
 /** How long a WebSocket stays open for an answer that has not reached its socket yet, as while it is compressed. */
 const ANSWER_MS = 250;
 
+/** How long a destroyed socket gets to emit `close`. One that had closed before it was tracked never does. */
+const CLOSE_EVENT_MS = 250;
+
 type WriteHead = (this: ServerResponse, ...args: unknown[]) => ServerResponse;
 
 export class ServerCloser {
@@ -82,6 +85,11 @@ export class ServerCloser {
    */
   disconnect(): void {
     for (const socket of this.#sockets) socket.destroy();
+  }
+
+  /** Waits until the `close` listeners of the disconnected sockets have run. */
+  async waitForCloseListeners(): Promise<void> {
+    await settlesWithin(this.#openSockets.waitUntilIdle(), CLOSE_EVENT_MS);
   }
 
   /**

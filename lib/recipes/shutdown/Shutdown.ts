@@ -7,7 +7,7 @@ import type { Lock } from '../../api/Lock';
 import { InFlight } from '../../runtime/InFlight';
 import { settlesWithin } from '../../runtime/sleep';
 import { MAX_TIMER_MS, stallSafeTimer } from '../../runtime/Timer';
-import { areInUse, describeLocksInUse, hasWaitingCalls, waitUntilUnused } from './locksInUse';
+import { areInUse, describeLocksInUse, hasWaitingCalls, waitUntilUnused, watchNewOpenings } from './locksInUse';
 import { flushOutput, tolerateMissingReaders } from './output';
 import { ServerCloser } from './ServerCloser';
 import { stopClusterWorkers } from './stopClusterWorkers';
@@ -80,35 +80,20 @@ export class Shutdown {
     const deadline = setTimeout(() => this.#giveUp(`has timed out at its deadline of ${deadlineMs} ms`), deadlineMs);
     this.#endMs = performance.now() + deadlineMs;
     tolerateMissingReaders();
-    let hasHadWork = areInUse(this.#locks);
+    let hasHadWork = this.#hasWork();
     stoppingController().abort();
     await this.#runTogether(this.#stops);
-    hasHadWork ||= areInUse(this.#locks);
-    await this.#serveCalls();
-    if (!areInUse(this.#locks)) {
-      // A WebSocket's timers run until it is disconnected, and its `close` listeners then. If the lock had closed, they
-      // would fail, and an unhandled rejection would skip `cleanUp`. What they start is served like any other call.
-      await this.#disconnect(hasHadWork);
-      await this.#serveCalls();
-    }
+    hasHadWork ||= this.#hasWork();
+    await this.#finishWork(hasHadWork);
     const hasLateWork = areInUse(this.#locks);
     await this.#runTogether([...this.#locks].map((lock) => ({ name: 'the drain', run: () => drain(lock) })));
-    // The callbacks that are left run under other locks. They get only half of the time, because `cleanUp` may be what
-    // ends them.
-    const run = (): Promise<unknown> => settlesWithin(runningCallbacks.waitUntilIdle(), this.#remainingMs() / 2);
-    await this.#runTogether([{ name: 'the callbacks under other locks', run }]);
     await this.#disconnect(hasLateWork);
     for (let step = this.#cleanUps.shift(); step !== undefined; step = this.#cleanUps.shift())
       await this.#runTogether([step]);
-    if (runningCallbacks.count > 0) {
-      console.error(
-        `The shutdown cuts off ${runningCallbacks.count} callbacks of withLock or using. Await them in stop`,
-      );
-      process.exitCode = 1;
-    }
     // All work has finished, so a reader that is still behind at the deadline does not make the shutdown a failure.
     clearTimeout(deadline);
     await this.#runTogether([{ name: 'the reader of the output', run: () => flushOutput(this.#remainingMs()) }]);
+    reportUnfinishedCallbacks();
     // PM2's agent, or any connection that the application has left open, would keep the process alive.
     process.exit();
   }
@@ -117,10 +102,30 @@ export class Shutdown {
     return Math.max(0, this.#endMs - performance.now());
   }
 
+  #hasWork(): boolean {
+    return areInUse(this.#locks) || runningCallbacks.count > 0;
+  }
+
+  /** Lets the work finish while the locks are open, including the work that the end of a connection starts. */
+  async #finishWork(hasHadWork: boolean): Promise<void> {
+    // A callback under a lock that was not passed gets only half of the time, because `cleanUp` may be what ends it.
+    const callbacksEndMs = performance.now() + this.#remainingMs() / 2;
+    const hasCallbacks = (): boolean => runningCallbacks.count > 0 && performance.now() < callbacksEndMs;
+    await this.#serveCalls(hasCallbacks);
+    // The remaining holders still need their WebSockets for their answers.
+    if (areInUse(this.#locks)) return;
+    // A WebSocket's timers run until it is disconnected, and its `close` listeners run then. If the lock had closed,
+    // they would fail, and an unhandled rejection would skip `cleanUp`.
+    const isFirstCallWaiting = watchNewOpenings(this.#locks);
+    await this.#disconnect(hasHadWork);
+    await this.#runOnServers((closer) => closer.waitForCloseListeners());
+    await this.#serveCalls(() => hasCallbacks() || isFirstCallWaiting());
+  }
+
   /** `close` fails the calls that still wait. They get half of the remaining time, and their work the other half. */
-  #serveCalls(): Promise<void> {
+  #serveCalls(hasOtherWork: () => boolean): Promise<void> {
     const run = async (): Promise<void> => {
-      await settlesWithin(waitUntilUnused(this.#locks), this.#remainingMs() / 2);
+      await settlesWithin(waitUntilUnused(this.#locks, hasOtherWork), this.#remainingMs() / 2);
       if (hasWaitingCalls(this.#locks))
         console.error(`The shutdown cancels the calls that still wait for a lock. ${describeLocksInUse(this.#locks)}`);
     };
@@ -129,12 +134,15 @@ export class Shutdown {
 
   /** @param waitsForAnswers whether holders have just finished. Their answers get half of the remaining time */
   #disconnect(waitsForAnswers: boolean): Promise<void> {
-    const disconnect = async (closer: ServerCloser): Promise<void> => {
+    return this.#runOnServers(async (closer) => {
       await closer.discardInput();
       if (waitsForAnswers) await settlesWithin(closer.waitForAnswers(), this.#remainingMs() / 2);
       closer.disconnect();
-    };
-    return this.#runTogether(this.#servers.map(({ name, closer }) => ({ name, run: () => disconnect(closer) })));
+    });
+  }
+
+  #runOnServers(run: (closer: ServerCloser) => Promise<void>): Promise<void> {
+    return this.#runTogether(this.#servers.map(({ name, closer }) => ({ name, run: () => run(closer) })));
   }
 
   /** Also waits for the entries of `stop` that are added meanwhile. */
@@ -172,4 +180,13 @@ export class Shutdown {
 /** The drain never runs out, because `close` would then tell running work to stop. */
 function drain(lock: Lock): Promise<void> {
   return lock.close(null, { drain: MAX_TIMER_MS });
+}
+
+function reportUnfinishedCallbacks(): void {
+  if (runningCallbacks.count === 0) return;
+  console.error(
+    `The shutdown cuts off callbacks of withLock or using (${runningCallbacks.count} still running). ` +
+      'Pass their RedisLock to shutDownOnSignal(), or await them in a function of stop',
+  );
+  process.exitCode = 1;
 }

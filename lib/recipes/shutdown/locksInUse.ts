@@ -1,5 +1,5 @@
 /** Tells a shutdown which locks the process still holds or awaits. */
-import { statusOf, waitForCalls } from '../../api/addOns';
+import { isOpening, statusOf, waitForCalls } from '../../api/addOns';
 import type { Lock } from '../../api/Lock';
 import { quoteKeys } from '../../contract/printable';
 import { nextTurn } from '../../runtime/nextTurn';
@@ -19,14 +19,26 @@ interface KeyUser {
 /**
  * Resolves when no lock is held or awaited. Work that takes one lock after another has neither while it waits for the
  * reply to a release. So the locks must be unused both before such replies and after their callers have continued.
+ *
+ * @param hasOtherWork whether there is further work to wait for, which may still call one of these locks
  */
-export async function waitUntilUnused(locks: ReadonlySet<Lock>): Promise<void> {
+export async function waitUntilUnused(locks: ReadonlySet<Lock>, hasOtherWork: () => boolean): Promise<void> {
+  const isIdle = (): boolean => !areInUse(locks) && !hasOtherWork();
   for (;;) {
-    const wasUnused = !areInUse(locks);
+    const wasIdle = isIdle();
     await Promise.all([...locks].map(waitForCalls));
-    await (wasUnused ? nextTurn() : sleep(HOLDER_POLL_MS));
-    if (wasUnused && !areInUse(locks)) return;
+    await (wasIdle ? nextTurn() : sleep(HOLDER_POLL_MS));
+    if (wasIdle && isIdle()) return;
   }
+}
+
+/**
+ * Returns a function that tells whether one of the locks has begun to open since this call, and is still opening. A
+ * status does not count the call that waits for this. An earlier opening may be that of a probe during an outage.
+ */
+export function watchNewOpenings(locks: ReadonlySet<Lock>): () => boolean {
+  const others = [...locks].filter((lock) => !isOpening(lock));
+  return () => others.some(isOpening);
 }
 
 export function areInUse(locks: ReadonlySet<Lock>): boolean {

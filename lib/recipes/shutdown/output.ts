@@ -3,12 +3,16 @@
  * pipe non-blocking, so `writeSync`, and a child process that has inherited the pipe, would fail with EAGAIN.
  */
 import { errorMonitor } from 'node:events';
+import { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
 import { settlesWithin } from '../../runtime/sleep';
 import { waitUntilWritten } from './waitUntilWritten';
 
 /** The errors of a write to a pipe or a socket whose reader has gone. */
 const READER_IS_GONE: ReadonlySet<unknown> = new Set(['EPIPE', 'ECONNRESET']);
+
+const STDOUT_FD = 1;
+const STDERR_FD = 2;
 
 const outputStreams = (): readonly Writable[] => [process.stdout, process.stderr];
 
@@ -19,30 +23,29 @@ const ignore = (): void => {};
  * other error, such as a full disk, keeps its usual effect, or work whose output is lost would seem to have succeeded.
  */
 export function tolerateMissingReaders(): void {
-  onceInUse('stdout', 1, tolerateMissingReader);
-  onceInUse('stderr', 2, tolerateMissingReader);
+  if (!('bun' in process.versions || 'deno' in process.versions)) return watchSocketErrors();
+  // The streams of these runtimes are not sockets, and adding a listener leaves the pipe as it is.
+  for (const stream of outputStreams()) stream.on(errorMonitor, (error: Error) => tolerateMissingReader(stream, error));
 }
 
-function tolerateMissingReader(stream: Writable): void {
-  stream.on(errorMonitor, ({ code }: NodeJS.ErrnoException) => {
-    if (!READER_IS_GONE.has(code)) return;
-    stream.once('error', ignore);
-    // What was lost may have been data.
-    if ((stream as { fd?: number }).fd === 1) process.exitCode ||= 1;
-  });
-}
-
-/** Node.js creates each stream in a getter, and only its list of handles shows whether that has run for a pipe. */
-function onceInUse(name: 'stdout' | 'stderr', fd: number, use: (stream: Writable) => void): void {
-  const descriptor = Object.getOwnPropertyDescriptor(process, name);
-  const handles = (process as { _getActiveHandles?(): readonly { fd?: number }[] })._getActiveHandles?.() ?? [];
-  if (descriptor?.get === undefined || handles.some((handle) => handle.fd === fd)) return use(process[name]);
-  const get = (): Writable => {
-    Object.defineProperty(process, name, descriptor);
-    use(process[name]);
-    return process[name];
+/**
+ * Node.js creates a pipe's stream at the first read of `process.stdout`, and has no public way to tell whether that has
+ * happened. So the stream cannot be given a listener. But it is a socket, whose errors all pass through `destroy`.
+ */
+function watchSocketErrors(): void {
+  const destroy = Reflect.get(Socket.prototype, 'destroy');
+  Socket.prototype.destroy = function (this: Socket, ...args: Parameters<Socket['destroy']>): Socket {
+    tolerateMissingReader(this, args[0]);
+    return destroy.apply(this, args);
   };
-  Object.defineProperty(process, name, { ...descriptor, get });
+}
+
+/** Must be called before the stream emits the error. It has no effect on a stream other than stdout and stderr. */
+function tolerateMissingReader(stream: Writable & { readonly fd?: number }, error?: NodeJS.ErrnoException): void {
+  if (!READER_IS_GONE.has(error?.code)) return;
+  if (stream.fd === STDOUT_FD || stream.fd === STDERR_FD) stream.once('error', ignore);
+  // Unlike stderr, stdout may carry the result of the work.
+  if (stream.fd === STDOUT_FD) process.exitCode ||= 1;
 }
 
 /**
@@ -53,4 +56,6 @@ export async function flushOutput(limitMs: number): Promise<void> {
   process.on('uncaughtException', ignore);
   await settlesWithin(waitUntilWritten(outputStreams()), limitMs);
   process.off('uncaughtException', ignore);
+  // A write that has just failed would report its error only after the exit.
+  if (process.stdout.errored) process.exitCode ||= 1;
 }

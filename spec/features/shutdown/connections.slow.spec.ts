@@ -81,6 +81,8 @@ describe('During a shutdown,', function () {
   });
 
   for (const [form, headers] of [
+    ['an object', "{ 'set-cookie': ['a=1', 'b=2'], Connection: 'keep-alive' }"],
+    ['pairs after a reason', "'Fine', [['set-cookie', 'a=1'], ['set-cookie', 'b=2']]"],
     ['pairs', "[['set-cookie', 'a=1'], ['Connection', 'keep-alive'], ['set-cookie', 'b=2']]"],
     ['a flat list', "['set-cookie', 'a=1', 'Connection', 'keep-alive', 'set-cookie', 'b=2']"],
   ]) {
@@ -201,6 +203,45 @@ describe('During a shutdown,', function () {
 
     expect(await service.process.ended(), service.process.output).to.equal(0);
     expect([service.process.count('called'), service.process.count('credited')]).to.deep.equal([1, 1]);
+  });
+
+  for (const [title, name, isIdle] of [
+    ['if work was running at the signal', 'lock', false],
+    ['if the service is idle', 'lock', true],
+    ['if that is the first use of the lock', 'unused', true],
+  ] as const) {
+    it(`the close listener of a WebSocket gets its lock ${title}`, async () => {
+      const { service, answer } = await startWebSocket(
+        'ws',
+        `const unused = newLock();
+        shutDownOnSignal(unused);
+        const save = () => ${name}.mutex(KEY).withLock(() => sleep(50).then(() => console.log('saved')));
+        sockets.on('connection', (socket) => socket.on('close', save));`,
+      );
+      if (!isIdle) await service.signal();
+      service.finishWork();
+      await answer;
+      if (isIdle) await service.signal();
+
+      expect(await service.outcome(), service.process.output).to.deep.equal([0, false]);
+      expect(service.process.output).to.match(/saved[^]*cleaned up/);
+    });
+  }
+
+  it('the answer of a callback under a lock that was not passed arrives on its WebSocket', async () => {
+    const { service, client, answer } = await startWebSocket(
+      'ws',
+      `${REPORT_RESPONSES}
+      const other = newLock();
+      lock.mutex = (...args) => other.mutex(...args);
+      process.stdin.pause();
+      responsesFinished.then(() => sleep(600)).then(() => process.stdin.resume());`,
+    );
+    await finishLast(service);
+
+    expect(await answer).to.equal(4);
+    client.terminate();
+    expect(await service.outcome(), service.process.output).to.deep.equal([0, false]);
   });
 
   const REPORT_WAIT = `

@@ -8,6 +8,7 @@ import { stretchTimers } from './stretchTimers';
 
 /** Far more than a pipe holds. */
 const LINES = 3_000;
+const DUMP_LINES = 300_000;
 const BURST = `for (let line = 0; line < ${LINES}; line += 1) process[STREAM].write('result'.padEnd(999) + '\\n');
   console.error('written');`;
 
@@ -38,15 +39,16 @@ describe('The output of a shutdown', function () {
   for (const STREAM of ['stdout', 'stderr'] as const) {
     it(`does not end the work if the reader of ${STREAM} has gone`, async () => {
       const service = await build(`
+        const stream = process[STREAM];
         const stopping = shutDownOnSignal(lock);
         await lock.mutex(KEY).acquire().then((lease) => void once(stopping, 'abort').then(async () => {
-          for (let row = 0; row < 3; row += 1) await sleep(10, process[STREAM].write('row\\n'));
+          for (let row = 0; row < 3; row += 1) await sleep(10, stream.write('row\\n'));
           await lease.release();
         }));`)({ STREAM });
       await closeReader(service, STREAM);
       service.process.child.kill('SIGINT');
 
-      expect(await service.outcome(), service.process.output).to.deep.equal([0, false]);
+      expect(await service.outcome(), service.process.output).to.deep.equal([STREAM === 'stdout' ? 1 : 0, false]);
     });
 
     it(`reaches the reader of ${STREAM} in full after a burst`, async () => {
@@ -58,21 +60,54 @@ describe('The output of a shutdown', function () {
     });
   }
 
-  it('leaves stdout alone until the signal, because its first use makes a pipe non-blocking', async () => {
+  it('fails if the last write of cleanUp finds the reader gone', async () => {
     const service = await build(`
-      const descriptor = Object.getOwnPropertyDescriptor(process, 'stdout');
-      Object.defineProperty(process, 'stdout', { get: () => (console.error('used'), descriptor.get.call(process)) });
-      shutDownOnSignal(lock);
-      Object.defineProperty(process, 'stdout', descriptor);`)();
+      console.log = () => {};
+      process.stdout.write('port 0 ready\\n');
+      shutDownOnSignal(lock, { cleanUp: () => void process.stdout.write('total\\n') });`)();
+    await closeReader(service, 'stdout');
+    service.process.child.kill('SIGTERM');
+
+    expect(await service.process.ended()).to.equal(1);
+  });
+
+  it('leaves the pipe blocking for a child that has inherited it', async () => {
+    // Any use of stdout by the program itself would make the pipe non-blocking.
+    const service = await build(`
+      import { spawn } from 'node:child_process';
+      console.log = console.error;
+      const stopping = shutDownOnSignal(lock);
+      const lease = await lock.mutex(KEY).acquire();
+      const dump = spawn('sh', ['-c', 'read go; yes result | head -n ${DUMP_LINES}'], { stdio: ['pipe', 1, 'ignore'] });
+      void once(stopping, 'abort').then(async () => {
+        dump.stdin.end('go\\n');
+        await Promise.race([once(dump, 'exit'), sleep(500)]);
+        console.error('the reader is behind');
+      });
+      dump.on('exit', () => lease.release());`)();
+    service.process.child.stdout.pause();
+    await service.signal();
+    await service.process.printed('the reader is behind');
+    service.process.child.stdout.resume();
+
+    expect([await service.process.ended(), service.process.count('result')]).to.deep.equal([0, DUMP_LINES]);
+  });
+
+  it('still ends the process at a broken pipe of any other socket', async () => {
+    const service = await build(`
+      import { Socket } from 'node:net';
+      const error = Object.assign(new Error('the database has gone'), { code: 'EPIPE' });
+      shutDownOnSignal(lock, { cleanUp: () => sleep(600_000, new Socket().destroy(error)) });`)();
     await service.signal();
 
-    expect([await service.process.ended(), service.process.count('used')]).to.deep.equal([0, 0]);
+    expect(await service.process.ended()).to.equal(1);
+    expect(service.process.output).to.include('the database has gone');
   });
 
   it('still ends the process at any other error, such as a full disk', async () => {
     const service = await build(`
       const error = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
-      shutDownOnSignal(lock, { cleanUp: () => sleep(600_000, setImmediate(() => process.stdout.emit('error', error))) });`)();
+      shutDownOnSignal(lock, { cleanUp: () => sleep(600_000, setImmediate(() => process.stdout.destroy(error))) });`)();
     await service.signal();
 
     expect(await service.process.ended()).to.equal(1);

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { useMasters, useProxies } from '../../support/locks';
 import { PATIENT_MS, until } from '../../support/until';
-import { serverWith } from './programParts';
+import { LOCK_OPTIONS, serverWith } from './programParts';
 import { bodyOf, EARLY_DRAIN, SHORT_DEADLINE, useRunningServices } from './RunningService';
 import { HTTP } from './services';
 
@@ -48,6 +48,51 @@ describe('A shutdown', function () {
     expect(await service.outcome(), service.process.output).to.deep.equal([0, false]);
     expect(service.process.count('next')).to.equal(3);
   });
+
+  for (const [kind, call] of [
+    ['withLock under a lock that was not passed', 'newLock().mutex(KEY).withLock('],
+    ['using', 'redlock.using([KEY], 600_000, '],
+  ]) {
+    const buildCallback = (cleanUp = '') =>
+      build(`
+        import { Redis } from 'ioredis';
+        import Redlock from 'pip-services4-redlock-node/redlock';
+        const redlock = new Redlock([new Redis(Number(REDIS_PORT), '127.0.0.1')], { options: ${LOCK_OPTIONS} });
+        const running = ${call}async () => {
+          console.log('called');
+          await work();
+          if (lock.isOpen()) console.log(await lock.mutex('further').withLock(() => 'nested'));
+        });
+        shutDownOnSignal(lock, { cleanUp() { console.log('cleaning'); ${cleanUp} } });`);
+
+    it(`waits for a callback of ${kind}, and keeps its own lock open meanwhile`, async () => {
+      const service = await buildCallback()({}, 1);
+      await service.signal();
+      // An idle process would exit meanwhile.
+      await sleep(500);
+      service.finishWork();
+
+      expect(await service.outcome(), service.process.output).to.deep.equal([0, false]);
+      expect(service.process.output).to.match(/nested[^]*cleaning/);
+    });
+
+    it(`fails if it cuts off a callback of ${kind}, and leaves its key locked`, async () => {
+      const service = await buildCallback()(EARLY_DRAIN, 1);
+      await service.signal();
+
+      expect(await service.outcome(), service.process.output).to.deep.equal([1, true]);
+      expect(service.process.output).to.match(/cleaning[^]*cuts off callbacks of withLock or using \(1 still/);
+    });
+
+    it(`succeeds if cleanUp ends a callback of ${kind}`, async () => {
+      const service = await buildCallback('return running;')(EARLY_DRAIN, 1);
+      await service.signal();
+      await service.process.printed('cleaning');
+      service.finishWork();
+
+      expect(await service.outcome(), service.process.output).to.deep.equal([0, false]);
+    });
+  }
 
   it('drains after half of the time, and then grants only the locks that a holder awaits', async () => {
     const service = await build(`

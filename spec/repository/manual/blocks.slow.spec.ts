@@ -42,7 +42,6 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
   ],
   ['const discovery = new MemoryDiscovery();', 'needs packages of Pip.Services that this one does not depend on'],
   ['class MyProcess extends ProcessContainer {', 'shutdown.slow.spec.ts runs it'],
-  ['class Payments {', 'shutdown-endless.slow.spec.ts runs it'],
   ["import { shutDownOnSignal } from 'pip-services4-redlock-node';", 'shutdown-steps.slow.spec.ts runs it'],
   ["campaign(lock.mutex('billing'), lead).catch((error) => {", 'likewise'],
   ['const tasks = new Set();', 'shutdown-endless.slow.spec.ts runs it'],

@@ -223,12 +223,13 @@ describe('Work that does not end by itself:', function () {
     expect(service.process.count('done with the lock')).to.equal(1);
   });
 
-  itOfRow('Work under the drop-in', 'is waited for only in stop', async () => {
+  itOfRow('Work under the drop-in', 'is waited for only in stop if it follows acquire', async () => {
     const start = build(`
       import { Redis } from 'ioredis';
       import Redlock from 'pip-services4-redlock-node/redlock';
       const redlock = new Redlock([new Redis(Number(REDIS_PORT), '127.0.0.1')], { options: ${LOCK_OPTIONS} });
-      const running = redlock.using([KEY], 600_000, () => (console.log('working'), finished.then(() => sleep(100))));
+      const held = await redlock.acquire([KEY], 600_000);
+      const running = work().then(() => sleep(100)).then(() => held.release());
       shutDownOnSignal(new RedisLock(), { stop: [() => REMEDY && running], cleanUp: () => REMEDY && redlock.quit() });`);
     const [plain, remedied] = await Promise.all([start(), start(WITH_REMEDY)]);
     for (const service of [plain, remedied]) {
@@ -256,7 +257,7 @@ describe('Work that does not end by itself:', function () {
     expect(await remedied.outcome()).to.deep.equal([1, false]);
   });
 
-  itOfRow('An export', 'seems to succeed, unless it uses a pipeline', async (remedy) => {
+  itOfRow('An export', 'fails the process, but learns of that only from a pipeline', async (remedy) => {
     const start = build(`
       import { pipeline } from 'node:stream/promises';
       const rows = ['first', 'second'];
@@ -271,7 +272,8 @@ describe('Work that does not end by itself:', function () {
       child.kill('SIGINT');
     }
 
-    expect(await plain.outcome(), plain.process.output).to.deep.equal([0, false]);
+    expect(await plain.outcome(), plain.process.output).to.deep.equal([1, false]);
+    expect(plain.process.output).not.to.include('EPIPE');
     expect(await remedied.outcome()).to.deep.equal([1, false]);
     expect(remedied.process.output).to.match(/continues after an error.*EPIPE/);
   });
@@ -292,24 +294,6 @@ describe('Work that does not end by itself:', function () {
 
     expect(await Promise.all(services.map(({ process }) => process.ended()))).to.deep.equal([0, 0]);
     expect(services.map(({ process }) => process.count('exported payment'))).to.deep.equal([0, 1]);
-  });
-
-  // This package does not depend on Pip.Services. Like its queues, the stand-in does not wait for a job in `endListen`.
-  it("a Pip.Services listener completes its message only if stop awaits the listener's jobs", async () => {
-    const start = build(`
-      ${blockWith('docs/pip-services.md', 'class Payments').text}
-      const queue = { endListen() {}, complete: () => sleep(REMEDY ? 500 : 600_000).then(() => console.log('completed')) };
-      const payments = Object.assign(new Payments(), { queue, pay: charge });
-      void payments.receiveMessage({}, queue);
-      shutDownOnSignal(lock, { stop: [() => (REMEDY ? payments.stop(null) : queue.endListen(null))] });`);
-    const services = await Promise.all([start({}, 1), start(WITH_REMEDY, 1)]);
-    for (const service of services) {
-      await service.signal();
-      service.finishWork();
-      expect(await service.outcome(), service.process.output).to.deep.equal([0, false]);
-    }
-
-    expect(services.map(({ process }) => process.count('completed'))).to.deep.equal([0, 1]);
   });
 
   itOfRow('A worker thread', 'is warned, and finishes if stop tells it to drain', async () => {
