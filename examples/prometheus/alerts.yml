@@ -1,7 +1,7 @@
 # Prometheus alert rules for a service that uses locks. docs/on-call.md says what to do about each alert.
 #
-# Each expression has two halves. The first is for the metrics of counters.ts, and the second is for those of the
-# OpenTelemetry entry point. You can delete the half that you do not use.
+# Each expression has three parts: for the metrics of counters.ts, for those of the OpenTelemetry entry point, and for
+# those of the Prometheus counters of Pip.Services. You can delete the parts that you do not use.
 groups:
   - name: redlock
     rules:
@@ -12,6 +12,7 @@ groups:
         expr: |
           avg without (name) (lock_values{name=~"redlock\\.ready\\..+"} <= 1) <= 0.5
           or avg without (redlock_master) (redlock_ready <= 1) <= 0.5
+          or avg without () ({__name__=~"redlock_ready_.+"} <= 1) <= 0.5
         for: 30s
         labels: { severity: page }
         annotations:
@@ -22,6 +23,7 @@ groups:
         expr: |
           increase(lock_events{name="redlock.failed"}[5m]) > 0
           or increase(redlock_failed_total[5m]) > 0
+          or increase(redlock_failed[5m]) > 0
         labels: { severity: page }
         annotations:
           summary: 'Lock calls of {{ $labels.instance }} are failing.'
@@ -31,16 +33,21 @@ groups:
         expr: |
           increase(lock_events{name="redlock.lost"}[5m]) > 0
           or increase(redlock_lost_total[5m]) > 0
+          or increase(redlock_lost[5m]) > 0
           or increase(lock_events{name="redlock.gone"}[5m]) > 0
           or increase(redlock_gone_total[5m]) > 0
+          or increase(redlock_gone[5m]) > 0
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.instance }} lost a lock, and its work may have continued without it.'
 
+      # Pip.Services puts the master into the metric's name, which an alert drops. Without a label in its place, the rule
+      # would fail as soon as two masters are down.
       - alert: RedlockMasterNotReady
         expr: |
           lock_values{name=~"redlock\\.ready\\..+"} == 0
           or redlock_ready == 0
+          or label_replace({__name__=~"redlock_ready_.+"} == 0, "redlock_master", "$1", "__name__", "redlock_ready_(.+)")
         for: 5m
         labels: { severity: ticket }
         annotations:
@@ -51,6 +58,7 @@ groups:
         expr: |
           rate(lock_events{name="redlock.timed_out"}[5m]) > 0.1
           or rate(redlock_timed_out_total[5m]) > 0.1
+          or rate(redlock_timed_out[5m]) > 0.1
         for: 10m
         labels: { severity: ticket }
         annotations:

@@ -1,5 +1,5 @@
 /** Turns events into log messages for a Pip.Services logger, the `logger` option or `process.emitWarning`. */
-import type { ILogger } from '../contract/component';
+import { type ILogger, LogLevel } from '../contract/component';
 import { toContext } from '../contract/Context';
 import { abridgeKey, printable } from '../contract/printable';
 import type { EventSink, LockEvent } from './LockEvent';
@@ -85,11 +85,37 @@ function logLineOf(event: LockEvent): LogLine | null {
   return null;
 }
 
-/** Writes events to a Pip.Services logger. */
-export function loggerSink(logger: ILogger, prefix: string): EventSink {
+const LEVEL_NUMBERS: Readonly<Record<LogLine['level'], LogLevel>> = {
+  error: LogLevel.Error,
+  warn: LogLevel.Warn,
+  info: LogLevel.Info,
+  debug: LogLevel.Debug,
+  trace: LogLevel.Trace,
+};
+
+/** The members of a Pip.Services logger that show which lines it wants. */
+interface LevelledLogger {
+  getLevel?(): unknown;
+  /** The loggers to which a `CompositeLogger` forwards every line. It has no public member that identifies it. */
+  readonly _loggers?: unknown;
+}
+
+/**
+ * The framework's loggers for Elasticsearch, Datadog and Fluentd store every line, whatever their level. The level of a
+ * `CompositeLogger` means nothing, so those of its loggers decide. A logger that reports no level gets every line.
+ */
+function wantsLevel(logger: LevelledLogger, level: LogLevel): boolean {
+  const ownLevel = 'getLevel' in logger ? logger.getLevel?.() : null;
+  if (typeof ownLevel !== 'number') return true;
+  const members = '_loggers' in logger ? logger._loggers : null;
+  return Array.isArray(members) ? members.some((each: LevelledLogger) => wantsLevel(each, level)) : level <= ownLevel;
+}
+
+/** Writes events to a Pip.Services logger. Its level is read for each line, because `setLevel` can change it. */
+export function loggerSink(logger: ILogger & LevelledLogger, prefix: string): EventSink {
   return (event) => {
     const line = logLineOf(event);
-    if (line === null) return;
+    if (line === null || !wantsLevel(logger, LEVEL_NUMBERS[line.level])) return;
     const context = toContext('context' in event ? event.context : null);
     if (event.kind === 'failed') return logger.error(context, event.error, prefix + line.text);
     if (line.level !== 'error') return logger[line.level](context, prefix + line.text);

@@ -13,6 +13,9 @@ export const RULES = join(ROOT, 'examples', 'prometheus', 'alerts.yml');
 /** How often Prometheus scrapes, and evaluates the rules. */
 const INTERVAL_S = 15;
 
+/** The series that count events. Pip.Services marks none, so those that the rules read are named. */
+const COUNTER = /^(lock_events|\w+_total|redlock_(failed|lost|gone|timed_out))\b/;
+
 /** The value of each series, by its name and labels. */
 type Scrape = ReadonlyMap<string, number>;
 
@@ -40,7 +43,7 @@ export class ScrapeHistory {
     const previous = this.#scrapes.at(-1);
     for (let elapsed = 0; elapsed < seconds; elapsed += INTERVAL_S) {
       const values = samples.map(([, series = '', text]): [string, number] => {
-        const isRising = isRecurring && /^(lock_events|\w+_total)\b/.test(series);
+        const isRising = isRecurring && COUNTER.test(series);
         const step = isRising ? Number(text) - (previous?.get(series) ?? 0) : 0;
         return [series, Number(text) + step * Math.floor(elapsed / 60)];
       });

@@ -1,6 +1,6 @@
 /**
  * Brings about each situation with real locks and masters, and checks which alerts fire for its scrapes. The rules must work
- * with the metrics of counters.ts alone, and with those of OpenTelemetry alone.
+ * with the metrics of counters.ts alone, with those of OpenTelemetry alone, and with those of Pip.Services alone.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { metrics } from '@opentelemetry/api';
@@ -17,6 +17,7 @@ import { instrumentLocks } from '../../../lib/opentelemetry';
 import { codeOf } from '../../support/codeOf';
 import { LONG, useLocks, useMasters, useProxies } from '../../support/locks';
 import { until } from '../../support/until';
+import { PipServicesCounters } from './PipServicesCounters';
 import { promtool, RULES, ScrapeHistory, testRules } from './ScrapeHistory';
 
 /** How often counters.ts receives the gauges. The specs advance that timer themselves. */
@@ -55,7 +56,12 @@ describe('examples/prometheus/alerts.yml on promtool', () => {
   beforeEach(() => {
     clock = useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     register.resetMetrics();
-    ownCounters = { ...counters };
+    const framework = new PipServicesCounters();
+    ownCounters = {
+      ...counters,
+      increment: (name, count) => [counters, framework].forEach((each) => each.increment(name, count)),
+      last: (name, value) => [counters, framework].forEach((each) => each.last(name, value)),
+    };
     startSdk();
     instrumentLocks();
     const serialize = async (): Promise<string> =>
@@ -63,6 +69,7 @@ describe('examples/prometheus/alerts.yml on promtool', () => {
     histories = [
       new ScrapeHistory('prom-client', () => register.metrics()),
       new ScrapeHistory('OpenTelemetry', serialize),
+      new ScrapeHistory('Pip.Services', () => Promise.resolve(framework.scrape())),
     ];
   });
   afterEach(() => {
@@ -287,6 +294,16 @@ describe('examples/prometheus/alerts.yml on promtool', () => {
         await reconnect();
         await untilReady(lock, 3);
         await lastFor(10);
+      },
+    },
+    {
+      title: 'two masters that stay down',
+      fires: ['NoQuorum', 'MasterNotReady'],
+      async run() {
+        const lock = await startHealthy();
+        cutOff(0, 1);
+        await untilReady(lock, 1);
+        await lastFor(6);
       },
     },
     {

@@ -2,7 +2,7 @@ import { Console } from 'node:console';
 import { PassThrough } from 'node:stream';
 import { expect } from 'chai';
 import sinon from 'sinon';
-import { Context, Descriptor, RedisLock, References } from '../../../lib';
+import { Context, Descriptor, LogLevel, RedisLock, References } from '../../../lib';
 import { parseConfig } from '../../../lib/config/LockConfig';
 
 /** Like pino and winston, this logger needs its `this`. */
@@ -90,6 +90,54 @@ describe('The logger option', () => {
 
     expect(logger.calls[0]?.[1]).to.be.instanceOf(Context);
     expect(logger.textAt('warn')).to.include('colour');
+  });
+
+  describe('with the level of a Pip.Services logger', () => {
+    /** Like the framework's loggers for Elasticsearch, Datadog and Fluentd, it stores whatever it is given. */
+    const loggerAt = (level: LogLevel) =>
+      Object.assign(new Recorder(), { log() {}, fatal() {}, getLevel: (): LogLevel => level, setLevel() {} });
+    const compositeOf = (...loggers: readonly object[]) =>
+      Object.assign(loggerAt(LogLevel.Info), { _loggers: loggers });
+
+    async function levelsGivenTo(logger: Recorder): Promise<readonly string[]> {
+      const lock = new RedisLock({ uri, ...unknown });
+      lock.setReferences(References.fromTuples(new Descriptor('app', 'logger', 'test', 'default', '1.0'), logger));
+      await use(lock);
+      return ['warn', 'debug', 'trace'].filter((level) => logger.textAt(level) !== '');
+    }
+
+    for (const [name, levels] of [
+      ['Error', []],
+      ['Warn', ['warn']],
+      ['Info', ['warn']],
+      ['Debug', ['warn', 'debug']],
+      ['Trace', ['warn', 'debug', 'trace']],
+    ] as const) {
+      it(`gets no line beyond ${name}`, async () => {
+        expect(await levelsGivenTo(loggerAt(LogLevel[name]))).to.deep.equal(levels);
+      });
+
+      it(`gets the same lines through a CompositeLogger whose most detailed logger has ${name}`, async () => {
+        const composite = compositeOf(loggerAt(LogLevel.None), compositeOf(loggerAt(LogLevel[name])));
+
+        expect(await levelsGivenTo(composite)).to.deep.equal(levels);
+      });
+    }
+
+    it('gets every line if it reports no level', async () => {
+      expect(await levelsGivenTo(new Recorder())).to.deep.equal(['warn', 'debug', 'trace']);
+    });
+
+    it('follows a later change of the level', async () => {
+      const logger = loggerAt(LogLevel.None);
+      const lock = new RedisLock(uri, { logger });
+      await lock.mutex('early').withLock(() => {});
+      logger.getLevel = () => LogLevel.Trace;
+      await lock.mutex('late').withLock(() => {});
+      await lock.close();
+
+      expect(logger.textAt('trace')).to.include('late').and.not.include('early');
+    });
   });
 
   it('does not replace the loggers in the references', async () => {
