@@ -19,7 +19,7 @@ const LINGER_MS = 250;
 const ANSWER_MS = 250;
 
 /** How long a destroyed socket gets to emit `close`. One that had closed before it was tracked never does. */
-const CLOSE_EVENT_MS = 250;
+const CLOSE_EVENT_MS = 100;
 
 type WriteHead = (this: ServerResponse, ...args: unknown[]) => ServerResponse;
 

@@ -4,6 +4,7 @@ import { expect } from 'chai';
 import sinon from 'sinon';
 import { Context, Descriptor, LogLevel, RedisLock, References } from '../../../lib';
 import { parseConfig } from '../../../lib/config/LockConfig';
+import { codeOf } from '../../support/codeOf';
 
 /** Like pino and winston, this logger needs its `this`. */
 class Recorder {
@@ -102,16 +103,19 @@ describe('The logger option', () => {
     async function levelsGivenTo(logger: Recorder): Promise<readonly string[]> {
       const lock = new RedisLock({ uri, ...unknown });
       lock.setReferences(References.fromTuples(new Descriptor('app', 'logger', 'test', 'default', '1.0'), logger));
-      await use(lock);
-      return ['warn', 'debug', 'trace'].filter((level) => logger.textAt(level) !== '');
+      const lease = await lock.mutex('busy').acquire();
+      await codeOf(lock.mutex('busy').acquire({ timeout: 1 }));
+      await lease.release();
+      await lock.close();
+      return ['warn', 'info', 'debug', 'trace'].filter((level) => logger.textAt(level) !== '');
     }
 
     for (const [name, levels] of [
       ['Error', []],
       ['Warn', ['warn']],
-      ['Info', ['warn']],
-      ['Debug', ['warn', 'debug']],
-      ['Trace', ['warn', 'debug', 'trace']],
+      ['Info', ['warn', 'info']],
+      ['Debug', ['warn', 'info', 'debug']],
+      ['Trace', ['warn', 'info', 'debug', 'trace']],
     ] as const) {
       it(`gets no line beyond ${name}`, async () => {
         expect(await levelsGivenTo(loggerAt(LogLevel[name]))).to.deep.equal(levels);
@@ -125,7 +129,7 @@ describe('The logger option', () => {
     }
 
     it('gets every line if it reports no level', async () => {
-      expect(await levelsGivenTo(new Recorder())).to.deep.equal(['warn', 'debug', 'trace']);
+      expect(await levelsGivenTo(new Recorder())).to.deep.equal(['warn', 'info', 'debug', 'trace']);
     });
 
     it('follows a later change of the level', async () => {
