@@ -6,7 +6,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { Server as NetServer, type Socket } from 'node:net';
 import { isPresent } from '../../contract/argumentChecks';
 import { InFlight } from '../../runtime/InFlight';
-import { settlesWithin } from '../../runtime/sleep';
+import { settlesWithin, sleep } from '../../runtime/sleep';
 import { waitUntilWritten } from './waitUntilWritten';
 
 /**
@@ -90,6 +90,8 @@ export class ServerCloser {
   /** Waits until the `close` listeners of the disconnected sockets have run. */
   async waitForCloseListeners(): Promise<void> {
     await settlesWithin(this.#openSockets.waitUntilIdle(), CLOSE_EVENT_MS);
+    // A WebSocket library emits its own `close` some ticks later, which Deno runs only after the next port message.
+    await sleep(1);
   }
 
   /**

@@ -2,9 +2,7 @@
  * What a shutdown does for stdout and stderr. It must not be the first to use them while work is running. That makes a
  * pipe non-blocking, so `writeSync`, and a child process that has inherited the pipe, would fail with EAGAIN.
  */
-import { errorMonitor } from 'node:events';
-import { Socket } from 'node:net';
-import type { Writable } from 'node:stream';
+import { Stream } from 'node:stream';
 import { settlesWithin } from '../../runtime/sleep';
 import { waitUntilWritten } from './waitUntilWritten';
 
@@ -14,34 +12,29 @@ const READER_IS_GONE: ReadonlySet<unknown> = new Set(['EPIPE', 'ECONNRESET']);
 const STDOUT_FD = 1;
 const STDERR_FD = 2;
 
-const outputStreams = (): readonly Writable[] => [process.stdout, process.stderr];
+type OutputStream = Stream & { readonly fd?: number };
+type Emit = (this: OutputStream, ...args: unknown[]) => boolean;
 
 const ignore = (): void => {};
 
 /**
  * Ctrl+C also ends the reader of a pipe, such as `tee`, so the next log line would cut all work off with EPIPE. Any
  * other error, such as a full disk, keeps its usual effect, or work whose output is lost would seem to have succeeded.
+ *
+ * The first read of `process.stdout` creates the stream, and no public function tells whether that has happened. So the
+ * stream cannot be given a listener in advance, and gets one from its inherited `emit`, just before the error.
  */
 export function tolerateMissingReaders(): void {
-  if (!('bun' in process.versions || 'deno' in process.versions)) return watchSocketErrors();
-  // The streams of these runtimes are not sockets, and adding a listener leaves the pipe as it is.
-  for (const stream of outputStreams()) stream.on(errorMonitor, (error: Error) => tolerateMissingReader(stream, error));
-}
-
-/**
- * Node.js creates a pipe's stream at the first read of `process.stdout`, and has no public way to tell whether that has
- * happened. So the stream cannot be given a listener. But it is a socket, whose errors all pass through `destroy`.
- */
-function watchSocketErrors(): void {
-  const destroy = Reflect.get(Socket.prototype, 'destroy');
-  Socket.prototype.destroy = function (this: Socket, ...args: Parameters<Socket['destroy']>): Socket {
-    tolerateMissingReader(this, args[0]);
-    return destroy.apply(this, args);
+  const prototype = Stream.prototype as { emit: Emit };
+  const { emit } = prototype;
+  prototype.emit = function (this: OutputStream, ...args: unknown[]): boolean {
+    if (args[0] === 'error') tolerateMissingReader(this, args[1] as NodeJS.ErrnoException | undefined);
+    return emit.apply(this, args);
   };
 }
 
-/** Must be called before the stream emits the error. It has no effect on a stream other than stdout and stderr. */
-function tolerateMissingReader(stream: Writable & { readonly fd?: number }, error?: NodeJS.ErrnoException): void {
+/** Has no effect on a stream other than stdout and stderr. */
+function tolerateMissingReader(stream: OutputStream, error: NodeJS.ErrnoException | undefined): void {
   if (!READER_IS_GONE.has(error?.code)) return;
   if (stream.fd === STDOUT_FD || stream.fd === STDERR_FD) stream.once('error', ignore);
   // Unlike stderr, stdout may carry the result of the work.
@@ -54,7 +47,7 @@ function tolerateMissingReader(stream: Writable & { readonly fd?: number }, erro
  */
 export async function flushOutput(limitMs: number): Promise<void> {
   process.on('uncaughtException', ignore);
-  await settlesWithin(waitUntilWritten(outputStreams()), limitMs);
+  await settlesWithin(waitUntilWritten([process.stdout, process.stderr]), limitMs);
   process.off('uncaughtException', ignore);
   // A write that has just failed would report its error only after the exit.
   if (process.stdout.errored) process.exitCode ||= 1;
