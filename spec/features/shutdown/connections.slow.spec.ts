@@ -228,6 +228,23 @@ describe('During a shutdown,', function () {
     });
   }
 
+  it('the close listener of a WebSocket gets its lock although its socket is slow to close', async () => {
+    const { service, answer } = await startWebSocket(
+      'ws',
+      `finished.then(() => ${stretchTimers(100)});
+      sockets.on('connection', (socket, { socket: connection }) => {
+        const destroy = connection.destroy.bind(connection);
+        connection.destroy = () => setTimeout(destroy, 300);
+        socket.on('close', () => lock.mutex(KEY).withLock(() => console.log('saved')));
+      });`,
+    );
+    service.finishWork();
+    await answer;
+    await service.signal();
+
+    expect([await service.process.ended(), service.process.count('saved')]).to.deep.equal([0, 1]);
+  });
+
   it('the answer of a callback under a lock that was not passed arrives on its WebSocket', async () => {
     const { service, client, answer } = await startWebSocket(
       'ws',
