@@ -78,6 +78,10 @@ export class AwaiterSearch<Candidate extends Named> {
     if (group?.members.size === 0) this.delete(group);
   }
 
+  list(): readonly Candidate[] {
+    return [...this.#roots.keys(), ...this.#groups.keys()].filter((member): member is Candidate => !isGroup(member));
+  }
+
   /**
    * Lists the candidates that are awaiting the current call, innermost first. The caller must await the result.
    *

@@ -2,7 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Server } from 'node:http';
 import { isMainThread } from 'node:worker_threads';
-import { runningCallbacks } from '../../api/addOns';
+import { watchCallbacks } from '../../api/addOns';
 import type { Lock } from '../../api/Lock';
 import { InFlight } from '../../runtime/InFlight';
 import { settlesWithin } from '../../runtime/sleep';
@@ -31,6 +31,8 @@ export class Shutdown {
   #state: 'serving' | 'stopping' | 'interruptible' = 'serving';
   /** The deadline on the monotonic clock. */
   #endMs = Infinity;
+  /** How many callbacks of `withLock` and `using` are running under any lock. It is set at the signal. */
+  #countCallbacks = (): number => 0;
   readonly #locks = new Set<Lock>();
   readonly #stops: Step[] = [{ name: 'the workers of the cluster', run: stopClusterWorkers }];
   readonly #servers: { readonly name: string; readonly closer: ServerCloser }[] = [];
@@ -80,6 +82,7 @@ export class Shutdown {
     const deadline = setTimeout(() => this.#giveUp(`has timed out at its deadline of ${deadlineMs} ms`), deadlineMs);
     this.#endMs = performance.now() + deadlineMs;
     tolerateMissingReaders();
+    this.#countCallbacks = watchCallbacks();
     let hasHadWork = this.#hasWork();
     stoppingController().abort();
     await this.#runTogether(this.#stops);
@@ -93,7 +96,7 @@ export class Shutdown {
     // All work has finished, so a reader that is still behind at the deadline does not make the shutdown a failure.
     clearTimeout(deadline);
     await this.#runTogether([{ name: 'the reader of the output', run: () => flushOutput(this.#remainingMs()) }]);
-    reportUnfinishedCallbacks();
+    reportUnfinishedCallbacks(this.#countCallbacks());
     // PM2's agent, or any connection that the application has left open, would keep the process alive.
     process.exit();
   }
@@ -103,14 +106,14 @@ export class Shutdown {
   }
 
   #hasWork(): boolean {
-    return areInUse(this.#locks) || runningCallbacks.count > 0;
+    return areInUse(this.#locks) || this.#countCallbacks() > 0;
   }
 
   /** Lets the work finish while the locks are open, including the work that the end of a connection starts. */
   async #finishWork(hasHadWork: boolean): Promise<void> {
     // A callback under a lock that was not passed gets only half of the time, because `cleanUp` may be what ends it.
     const callbacksEndMs = performance.now() + this.#remainingMs() / 2;
-    const hasCallbacks = (): boolean => runningCallbacks.count > 0 && performance.now() < callbacksEndMs;
+    const hasCallbacks = (): boolean => this.#countCallbacks() > 0 && performance.now() < callbacksEndMs;
     await this.#serveCalls(hasCallbacks);
     // The remaining holders still need their WebSockets for their answers.
     if (areInUse(this.#locks)) return;
@@ -182,10 +185,10 @@ function drain(lock: Lock): Promise<void> {
   return lock.close(null, { drain: MAX_TIMER_MS });
 }
 
-function reportUnfinishedCallbacks(): void {
-  if (runningCallbacks.count === 0) return;
+function reportUnfinishedCallbacks(count: number): void {
+  if (count === 0) return;
   console.error(
-    `The shutdown cuts off callbacks of withLock or using (${runningCallbacks.count} still running). ` +
+    `The shutdown cuts off callbacks of withLock or using (${count} still running). ` +
       'Pass their RedisLock to shutDownOnSignal(), or await them in a function of stop',
   );
   process.exitCode = 1;

@@ -94,6 +94,20 @@ describe('A shutdown', function () {
     });
   }
 
+  it('does not wait for a callback that hangs, if it lost its lock before the signal', async () => {
+    const service = await build(`
+      shutDownOnSignal(lock);
+      void lock.mutex(KEY, { maxHold: 300 }).withLock(({ signal }) => {
+        signal.addEventListener('abort', () => console.log('given up'));
+        console.log('called');
+        return work();
+      });`)(EARLY_DRAIN, 1);
+    await service.process.printed('given up');
+    await service.signal();
+
+    expect((await service.outcome())[0], service.process.output).to.equal(0);
+  });
+
   it('drains after half of the time, and then grants only the locks that a holder awaits', async () => {
     const service = await build(`
       void lock.mutex(KEY).withLock(async () => {
