@@ -105,10 +105,19 @@ interface LevelledLogger {
  * `CompositeLogger` means nothing, so those of its loggers decide. A logger that reports no level gets every line.
  */
 function wantsLevel(logger: LevelledLogger, level: LogLevel): boolean {
-  const ownLevel = 'getLevel' in logger ? logger.getLevel?.() : null;
+  const ownLevel = levelOf(logger);
   if (typeof ownLevel !== 'number') return true;
   const members = '_loggers' in logger ? logger._loggers : null;
   return Array.isArray(members) ? members.some((each: LevelledLogger) => wantsLevel(each, level)) : level <= ownLevel;
+}
+
+/** A class that implements `ILogger` may have left `getLevel` as a stub that throws, and must still get its lines. */
+function levelOf(logger: LevelledLogger): unknown {
+  try {
+    return logger.getLevel?.();
+  } catch {
+    return null;
+  }
 }
 
 /** Writes events to a Pip.Services logger. Its level is read for each line, because `setLevel` can change it. */

@@ -74,8 +74,8 @@ export class LockProgramRun {
     const { line, steps } = this.program.logger;
     const log = (): void => void (this.#loggedLines++ === line && this.#runSteps(steps, {}));
     // Only a Pip.Services logger also gets the lines about each lock. The unknown option gives it one during `open`.
-    const methods = ['log', 'fatal', 'error', 'warn', 'info', 'debug', 'trace', 'getLevel', 'setLevel'];
-    const logger = Object.fromEntries(methods.map((method) => [method, log]));
+    const methods = ['log', 'fatal', 'error', 'warn', 'info', 'debug', 'trace', 'setLevel'];
+    const logger = { ...Object.fromEntries(methods.map((method) => [method, log])), getLevel: () => null };
     const options: object = { logger, ttl: TTL_MS, colour: 'red' };
     this.#lock.configure({ connections: this.#world.connections, options });
   }

@@ -110,6 +110,14 @@ describe('The logger option', () => {
       return ['warn', 'info', 'debug', 'trace'].filter((level) => logger.textAt(level) !== '');
     }
 
+    it('gets every line if its getLevel is a stub that throws', async () => {
+      const getLevel = (): never => {
+        throw new Error('Method not implemented.');
+      };
+      const logger = Object.assign(loggerAt(LogLevel.None), { getLevel });
+      expect(await levelsGivenTo(logger)).to.deep.equal(['warn', 'info', 'debug', 'trace']);
+    });
+
     for (const [name, levels] of [
       ['Error', []],
       ['Warn', ['warn']],
