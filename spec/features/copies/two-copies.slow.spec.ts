@@ -6,7 +6,7 @@ import * as ours from '../../../lib';
 import { isTransientOpenError } from '../../../lib/quorum/openErrors';
 import { codeOf } from '../../support/codeOf';
 import { gate } from '../../support/gate';
-import { addressesOf, collectWarnings, GENEROUS_TIMEOUTS, LONG, useMasters } from '../../support/locks';
+import { addressesOf, GENEROUS_TIMEOUTS, LONG, useMasters } from '../../support/locks';
 import { otherCopy } from './otherCopy';
 
 type Copy = typeof ours;
@@ -67,16 +67,6 @@ describe('Two copies of the package', () => {
       const results = await Promise.all([needs(ours, 'a', 'b', first), needs(theirs, 'b', 'a', second)]);
 
       expect(results).to.have.members(['DEADLOCK', 'computed']);
-    });
-
-    it('warn through that lock', () => {
-      const warnings: string[] = [];
-      const lock = lockOf(theirs);
-      lock.setReferences(collectWarnings(warnings));
-
-      ours.singleFlight(lock, new Map() as never);
-
-      expect(warnings.join()).to.include('Map');
     });
 
     it('report a failure to open with its own error, and count it', async () => {

@@ -103,15 +103,18 @@ describe(`${SUBJECT}, on 3 masters`, () => {
     expect((await next).isValid()).to.equal(true);
   });
 
-  it('is lost after all masters were flushed, as soon as they can vote again', async () => {
+  it('is written back after all masters were flushed, if it outlasts their quarantine', async () => {
     const lock = await open({ restart_guard: 1_000 });
     const lease = await lock.acquireLease('123', 'key', LONG);
     const { signal } = lease;
+    await until(() => existsOnAll(masters, 'key'), 'every master has the lock');
     const next = inBackground(lock.acquireLease('123', 'key', LONG, { timeout: LONG }));
     await Promise.all(masters.map((master) => master.command('FLUSHALL')));
-    await until(() => signal.aborted, 'the signal is aborted');
+    await lock.mutex('other key', { timeout: LONG }).withLock(() => {});
 
-    expect(signal.reason).to.include({ code: 'LOCK_LOST' });
+    expect(lock.getStatus()).to.include({ held: 1, waiters: 1 });
+    expect(signal.aborted).to.equal(false);
+    await lease.release();
     expect((await next).isValid()).to.equal(true);
   });
 });

@@ -82,11 +82,11 @@ describe('Calls for overlapping lists of keys', () => {
     await expectAll(pay(30, 2, { timeout: 2_000 }), 'LOCK_TIMEOUT', 2_100, 2_000);
   });
 
-  it('keep a configured number of retries, even while the line moves', async () => {
+  it('wait for their whole timeout despite a configured number of retries', async () => {
     lock = await masters.open({ retries: 5 }, 1);
     void pay(40, 80);
 
-    await expectAll(pay(1), 'LOCK_TIMEOUT', 1_000, 500);
+    await expectAll(pay(1), 'served', 5_000, 3_000);
   });
 
   it('leave the line when they are cancelled', async () => {
