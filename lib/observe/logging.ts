@@ -114,7 +114,7 @@ function wantsLevel(logger: LevelledLogger, level: LogLevel): boolean {
 /** A class that implements `ILogger` may have left `getLevel` as a stub that throws, and must still get its lines. */
 function levelOf(logger: LevelledLogger): unknown {
   try {
-    return logger.getLevel?.();
+    return 'getLevel' in logger ? logger.getLevel?.() : null;
   } catch {
     return null;
   }
