@@ -55,7 +55,7 @@ const ERROR_KINDS = {
   failover: passing('resend'), // Another server has become the master, or is about to.
   'unknown-master': lasting('keep'), // The Sentinels monitor no master with this name.
   duplicate: orMoved(lasting('keep')), // Another configured master is the same server.
-  incomplete: lasting('keep'), // Discovery has returned only this master, although other processes use it with more.
+  incomplete: lasting('keep'), // Discovery has returned too few of the masters that other processes use with it.
   unadmitted: passing('resend'), // We are finding out whether the master has lost data.
   recovering: passing('keep'), // The master may have lost locks, and they are being copied from the other masters.
   quarantined: passing('keep'), // The master may have lost locks, and waits until they have expired.

@@ -22,6 +22,7 @@ describe('A process whose discovery returns only some of the masters', () => {
   async function runWith(count: number, options: object = {}): Promise<RedisLock> {
     const lock = discovering(count, options);
     await lock.mutex('warm-up', { timeout: LONG }).withLock(() => {});
+    await until(() => lock.getStatus().masters.every(({ state }) => state === 'ready'), 'every master votes');
     return lock;
   }
 
@@ -63,10 +64,9 @@ describe('A process whose discovery returns only some of the masters', () => {
     expect(await lock.mutex('key').tryAcquire()).not.to.equal(null);
   });
 
-  it('excludes the others with two of five, although they have a majority without its masters', async () => {
-    const complete = await runWith(5, SHORT_GUARD);
-    await discovering(2, SHORT_GUARD).mutex('key', { timeout: LONG }).acquire();
+  it('does not open with two of five, because the others have a majority without its masters', async () => {
+    await runWith(5);
 
-    expect(await complete.mutex('key').tryAcquire()).to.equal(null);
+    expect(String(await rejectionOf(discovering(2).open()))).to.match(/incomplete.*one of 5/);
   });
 });
