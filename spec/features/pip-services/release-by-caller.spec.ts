@@ -29,6 +29,17 @@ describe('releaseLock among the requests of one instance', () => {
     await until(() => otherHost.tryAcquireLock(null, 'key', LONG), 'the key is free');
   }
 
+  it('has warned once of an expired lock when it resolves, because the process may exit then', async () => {
+    await lock.acquireLock('slow', 'key', 1_000, LONG);
+    await expectFree();
+    await lock.releaseLock('slow', 'key');
+    const lateWarnings = (): string[] => logged.filter((message) => message.includes('released too late'));
+
+    expect(lateWarnings()).to.have.length(1);
+    await lock.close();
+    expect(lateWarnings()).to.have.length(1);
+  });
+
   /** Checks that the holder has kept its lock, and can still release it. */
   async function expectHeldBy(holder: ContextLike): Promise<void> {
     expect(lock.getStatus().held).to.equal(1);
