@@ -3,7 +3,7 @@
  * or the copy that NestJS makes for a circular dependency, and neither has the private fields of the original.
  */
 import { parseConfig, type LockConfig } from '../config/LockConfig';
-import { rejectDroppedOptions } from '../config/reconfiguration';
+import { rejectDroppedSafetyOptions } from '../config/reconfiguration';
 import type { CancelSignal } from '../contract/CancelSignal';
 import type { ContextLike } from '../contract/Context';
 import type { IReferences } from '../contract/References';
@@ -46,7 +46,7 @@ export class LockState {
   }
 
   setConfig(config: LockConfig): void {
-    rejectDroppedOptions(this.#config, config);
+    rejectDroppedSafetyOptions(this.#config, config);
     this.#config = config;
     this.lifecycle.onConfigured();
     // The first call may fail to open the lock, and an alert sees that only if the counter was 0 at an earlier scrape.

@@ -15,7 +15,7 @@ const SAFETY_FIELDS = [
 ] as const;
 
 /** @throws ConfigException BAD_OPTION if the later configuration leaves out an option that affects mutual exclusion */
-export function rejectDroppedOptions(earlier: LockConfig, later: LockConfig): void {
+export function rejectDroppedSafetyOptions(earlier: LockConfig, later: LockConfig): void {
   for (const [name, field] of SAFETY_FIELDS) {
     const isRepeated = isOptionSet(later.optionsSection, name) || later.optionsSection.raw(name) !== null;
     if (isRepeated || !isOptionSet(earlier.optionsSection, name)) continue;
