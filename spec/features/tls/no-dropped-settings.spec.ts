@@ -36,9 +36,9 @@ describe('A TLS setting', () => {
   }
 
   it('applies if it is a list of revoked certificates', async () => {
-    const port = await serve('renewed', ['--tls-auth-clients', 'no']);
+    const port = await serve('revoked', ['--tls-auth-clients', 'no']);
     const connectionWith = (list: string): Record<string, unknown> => {
-      const tls = { ca: certificatePath('renewed.crt'), servername: 'renewed', crl: [certificatePath(list)] };
+      const tls = { ca: certificatePath('renewed.crt'), crl: [certificatePath(list)] };
       return { connection: { host, port, tls } };
     };
 

@@ -60,10 +60,13 @@ certify localhost localhost 'subjectAltName=DNS:localhost' -selfsign -keyfile lo
 openssl genrsa -out weak.key 512
 certify weak weak 'subjectAltName=DNS:client.test' -cert authority.crt -keyfile "$work/authority.key" -out weak.crt
 
-# Two revocation lists of `renewed`: one that is empty, and one in which it revokes itself.
+# A certificate from `renewed`, and two lists, of which one revokes it. A self-signed one would not do, because
+# Node.js 26 accepts it even if it is on the list.
+key revoked
+certify revoked revoked 'subjectAltName=IP:127.0.0.1' -cert renewed.crt -keyfile renewed.key -out revoked.crt
 as_renewed() { openssl ca -config "$work/ca.cnf" -cert renewed.crt -keyfile renewed.key "$@"; }
 list() { as_renewed -gencrl -crl_lastupdate 20200101000000Z -crl_nextupdate 21200101000000Z -out "$1.crl"; }
 : > "$work/index"
 list empty
-as_renewed -revoke renewed.crt
+as_renewed -revoke revoked.crt
 list revoked
