@@ -277,7 +277,7 @@ describe('The ACL permissions of a lock', function () {
     expect(warnings).to.deep.equal([]);
   });
 
-  for (const prefix of ['a*b:', 'app[1]:', 'my app:', "it's:", 'tenant "x":', `'$HOME"\\`, '$HOME&`;:']) {
+  for (const prefix of ['a*b:', 'app[1]:', 'my app:', "it's:", 'tenant "x":', `a'$HOME"\\`, '$HOME&`;:']) {
     it(`are listed in a valid command with the prefix ${prefix}`, async () => {
       await setAclRules(without('~app:*', '+pttl'));
       const options = { notify: false, key_prefix: prefix };
