@@ -114,6 +114,7 @@ function wantsLevel(logger: LevelledLogger, level: LogLevel): boolean {
 /** A class that implements `ILogger` may have left `getLevel` as a stub that throws, and must still get its lines. */
 function levelOf(logger: LevelledLogger): unknown {
   try {
+    // A proxy that answers every name would take a call of `getLevel` for a line to log.
     return 'getLevel' in logger ? logger.getLevel?.() : null;
   } catch {
     return null;

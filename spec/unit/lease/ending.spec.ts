@@ -105,7 +105,7 @@ describe('A lease on an in-memory master', () => {
       }));
   }
 
-  it('is kept for a cooldown by a holder that close has told to stop', () =>
+  it('is kept with keepFor by a holder that close has told to stop', () =>
     withLease(async (lease, lock, isFree) => {
       lease.signal.addEventListener('abort', () => void lease.release({ keepFor: 3 * TTL_MS }));
       await settle(lock.close());
