@@ -6,7 +6,8 @@ import {
   ConnectionException,
   InvalidStateException,
 } from 'pip-services4-commons-node';
-import { singleFlight, type Flight, type RedisLock } from '../../../lib';
+import { createStubInstance } from 'sinon';
+import { RedisLock, singleFlight, type Flight } from '../../../lib';
 import { addressesOf, DEFAULT_TTL_MS, LONG, thrownBy, useLocks, useMasters, useProxies } from '../../support/locks';
 import { until } from '../../support/until';
 
@@ -126,6 +127,27 @@ describe('singleFlight', () => {
     expect(await cancelled).to.equal('cancelled');
     computation.finish(42);
     expect([await follower, computation.signal.aborted]).to.deep.equal([42, false]);
+  });
+
+  it('accepts a test double of the lock', async () => {
+    cache.value = 42;
+
+    expect(await singleFlight(createStubInstance(RedisLock))('key', cache.flight)).to.equal(42);
+  });
+
+  it('lets another host take over when close aborts the computation, but not during the drain', async () => {
+    const [leaving, staying] = [host(), host()];
+    const first = singleFlight(leaving)('key', cache.flight);
+    const computation = await cache.computation(0);
+    const second = singleFlight(staying)('key', { ...cache.flight, timeout: LONG });
+    await untilWaiting(staying);
+    let countAtAbort = 0;
+    computation.signal.addEventListener('abort', () => (countAtAbort = cache.computations.length));
+    await leaving.close({ drain: 300 });
+    (await cache.computation(1)).finish(2);
+    computation.finish(1);
+
+    expect([countAtAbort, await first, await second]).to.deep.equal([1, 1, 2]);
   });
 
   it('ends a wait with CLOSED', async () => {
