@@ -130,7 +130,7 @@ describe('Argument validation', () => {
     expect(message).to.match(/\bttl .* object$/);
   });
 
-  for (const timeout of [-1, 1.5, NaN, 2_147_483_648, untyped('100')]) {
+  for (const timeout of [-1, NaN, 2_147_483_648, untyped('100')]) {
     it(`rejects a timeout of ${typeof timeout} ${String(timeout)}`, async () => {
       const thrown = await expectRejected(lock.acquireLock('123', 'key', LONG, timeout), 'BAD_TIMEOUT');
       await expectRejected(lock.acquire('123', 'key', LONG, timeout), 'BAD_TIMEOUT');

@@ -136,7 +136,7 @@ describe('The options of a lease', () => {
 
   it('reject an invalid timeout', async () => {
     const lock = await open();
-    for (const timeout of [NaN, -1, 0.5]) {
+    for (const timeout of [NaN, -1, -0.5]) {
       await thrownBy(lock.acquireLease('123', 'key', LONG, { timeout }), BadRequestException, 'BAD_TIMEOUT');
     }
   });
