@@ -64,7 +64,7 @@ describe('The message of an error', () => {
     });
 
     it('mentions an earlier call of the same instance when there was no attempt', async () => {
-      const lock = await open();
+      const lock = await open({ owner: 'web' });
       await lock.acquireLock('123', 'own', LONG);
       const { message } = await timeoutOf(lock.acquireLock('123', 'own', LONG));
 

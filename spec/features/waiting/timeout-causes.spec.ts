@@ -57,7 +57,7 @@ describe('The message of LOCK_TIMEOUT', () => {
     const { code, message } = (await rejectionOf(locker.acquire({ timeout: 0 }))) as Error & { code: unknown };
     expect(code).to.equal('LOCK_TIMEOUT');
     expect(message, 'data or a token').not.to.match(/secret|[\da-f]{8}-/);
-    expectWording(message.replace(/(another|in) \d+ ms/g, '$1 N ms').replace(/\d{4}-\S+Z/g, 'TIME'), label);
+    expectWording(message.replace(/(another|in|acquired) \d+ ms/g, '$1 N ms').replace(/\d{4}-\S+Z/g, 'TIME'), label);
     return message;
   }
 
@@ -84,7 +84,11 @@ describe('The message of LOCK_TIMEOUT', () => {
       causes(/held by 2 readers/, /held by 2 readers, and for which import is waiting to write/),
     ],
     ['a writer that waits for a mutex', () => take('mutex').then(addWaitingWriter), causes(/held by export for/)],
-    ['all permits', () => take('semaphore', 2), { semaphore: /whose 2 permits are all held, one of them by export/ }],
+    [
+      'all permits',
+      () => take('semaphore', 2),
+      { semaphore: /whose 2 permits are all held, one of them by export since \d/ },
+    ],
     [
       'a reservation @real-masters',
       () => set('prices', 'next:+subscribed0 import', 'PX', 10_000),
@@ -142,11 +146,16 @@ describe('The message of LOCK_TIMEOUT', () => {
     });
   }
 
-  it('names the earlier calls of this instance if they hold all permits', async () => {
-    const semaphore = CALLERS.semaphore(await open('web'));
-    await semaphore.acquire();
-    await semaphore.acquire();
+  for (const caller of ['mutex', 'list', 'semaphore'] as const) {
+    it(`names the owner and the age of the oldest holder of a ${caller} in this instance`, async () => {
+      const locker = CALLERS[caller](await open('web'));
+      const oldest = await locker.acquire();
+      await until(() => oldest.toJSON().heldMs > 100, 'the lease has an age');
+      await locker.tryAcquire();
+      const message = await timeoutMessageOf(locker, `${caller}, own calls`);
 
-    expect(await timeoutMessageOf(semaphore, 'semaphore, own calls')).to.contain('earlier calls of this instance');
-  });
+      expect(message).to.contain('this instance, web');
+      expect(Number(/acquired (\d+) ms ago/.exec(message)?.[1])).to.be.within(100, oldest.toJSON().heldMs + 1);
+    });
+  }
 });

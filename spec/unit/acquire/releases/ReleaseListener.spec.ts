@@ -99,7 +99,7 @@ describe('ReleaseListener', () => {
     const notify = (master: number, key: string): void => subscriptions[master]?.listener?.onMessage(`= us:${key}`);
     notify(0, first);
     notify(1, second);
-    waiter.onAcquired({ remaining: () => Infinity, watchExpiry: () => {}, verify: async () => {} });
+    waiter.onAcquired({ remaining: () => Infinity, heldMs: () => 0, watchExpiry: () => {}, verify: async () => {} });
     listener.cancelOtherReservations(waiter.queue, [first]);
     notify(2, third);
 
