@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { RedisLock, type Lease } from 'pip-services4-redlock-node';
 
 const lock = new RedisLock('redis://127.0.0.1:6381');
-const cores = lock.semaphore('cores', 4, { timeout: 30_000, autoRenew: true });
+const cores = lock.semaphore('cores', 4, { timeout: 30_000 });
 const turn = lock.mutex('cores/turn', { timeout: 30_000 });
 
 /** @param job receives a signal that aborts if any of its permits is lost */

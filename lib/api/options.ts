@@ -23,7 +23,8 @@ export type LockKeys = string | readonly string[];
 export interface AdoptOptions {
   /**
    * Renews the lease every third of its TTL, for as long as the process runs and a quorum holds the lock. The default
-   * is true for `withLock` and false for every other call.
+   * is true for `withLock`, and for `acquire` and `tryAcquire` unless the call or its mutex names a `ttl`. It is false
+   * for every other call.
    */
   readonly autoRenew?: boolean | null | undefined;
   /**

@@ -11,7 +11,7 @@ import type { Lease } from '../lease/Lease';
 import { blocks } from '../protocol/lockKinds';
 import { currentHolderChain } from './asyncContext';
 import { type CriticalSection, findAwaitingSections, listBlockers, recipesByLease } from './criticalSections';
-import { holdsLeaseOf, reenter, sharesLockNamespace } from './holderChain';
+import { holdsLeaseOf, linkHolders, reenter, sharesLockNamespace } from './holderChain';
 
 /**
  * What a call does if its own caller holds the lock, and has not passed its lease as `within`.
@@ -70,16 +70,17 @@ export function checkSelfWait(
     // If the blockers were too many to list, the search has found the callers on all keys, and they are filtered now.
     const isBlocker = (section: CriticalSection): boolean =>
       section.lease.keys.some((key) => keys.includes(key)) && isSuspect(section, session, request, policy);
-    const caller = suspects === undefined ? callers.find(({ candidate }) => isBlocker(candidate)) : callers[0];
+    const blockers = suspects === undefined ? callers.filter(({ candidate }) => isBlocker(candidate)) : callers;
+    const [caller] = blockers;
     if (caller === undefined) return wait();
     const { candidate: section, awaitedAt } = caller;
     if (policy === 'wait') {
       warnOfEndlessWait(session, request, describeCall(section, awaitedAt));
       return wait();
     }
-    // The async context has missed this holder if the first reentrant mutex of the process was created inside its
-    // callback.
-    const nested = policy === 'reenter' ? reenter(session, request, section.holder) : null;
+    // A holder that has not asked for `reentrant` has no async context, so only the stack trace shows it.
+    const chain = policy === 'reenter' ? linkHolders(blockers.map(({ candidate }) => candidate.holder)) : null;
+    const nested = reenter(session, request, chain);
     if (nested !== null) return nested;
     // A test uses a second `RedisLock` to stand in for another host, and calls it while the first one holds the lock. A
     // call that does not wait cannot deadlock, so it gets the result that the other host would get.

@@ -13,7 +13,7 @@ const isRunMarker = (keys: readonly string[]): boolean => keys.some((key) => key
 
 /**
  * A quarantine lasts for `restart_guard`, and only its holder writes a longer lock back to a master that has lost it. A
- * lock has no holder after `keepFor` or `handOver`, and anybody may release one of the drop-in class by its value.
+ * lock has no holder after `keepFor` or `handOver`.
  */
 export function warnIfOutlastsGuard(
   { options, masterSet, observer }: WarningSession,
@@ -25,7 +25,7 @@ export function warnIfOutlastsGuard(
   // The TTL of a run marker is the period of its job, so the caller could not follow this advice.
   if (ttlMs <= restartGuardMs || restartGuardMs === 0 || masterSet.masters.length === 1 || isRunMarker(keys)) return;
   const message =
-    `A lock of keepFor, handOver() or Redlock.acquire() lasts for ${ttlMs} ms, which is longer than ` +
+    `A lock of keepFor or handOver() lasts for ${ttlMs} ms, which is longer than ` +
     `options.restart_guard (${restartGuardMs} ms). If most masters lose their data, it may be granted again too ` +
     'soon. Raise options.restart_guard to that time in every process. New locks then stop for that long after most ' +
     'masters restart';

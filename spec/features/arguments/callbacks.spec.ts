@@ -10,6 +10,8 @@ import { useSdk } from '../telemetry/sdk';
 
 type Callback = () => Promise<never>;
 
+const REENTRANT = { reentrant: true };
+
 describe('The callback of', () => {
   const locks = useLocks();
   const masters = useMasters(1);
@@ -34,7 +36,7 @@ describe('The callback of', () => {
         return callback();
       },
     });
-    await campaign(lock.mutex(key), lead, stop.signal);
+    await campaign(lock.mutex(key, REENTRANT), lead, stop.signal);
   }
 
   const entries: readonly [
@@ -42,12 +44,12 @@ describe('The callback of', () => {
     isReentrant: boolean,
     run: (key: string, work: Callback) => Promise<unknown>,
   ][] = [
-    ['a mutex', true, (key, work) => lock.mutex(key).withLock(work)],
-    ['a write lock', true, (key, work) => lock.readWriteLock(key).write.withLock(work)],
-    ['a read lock', true, (key, work) => lock.readWriteLock(key).read.withLock(work)],
+    ['a mutex', true, (key, work) => lock.mutex(key, REENTRANT).withLock(work)],
+    ['a write lock', true, (key, work) => lock.readWriteLock(key, REENTRANT).write.withLock(work)],
+    ['a read lock', true, (key, work) => lock.readWriteLock(key, REENTRANT).read.withLock(work)],
     ['a semaphore', false, (key, work) => lock.semaphore(key, 2).withLock(work)],
-    ['RedisLock.withLock', true, (key, work) => lock.withLock(null, key, LONG, work)],
-    ['oncePer', true, (key, work) => oncePer(lock.mutex(key), LONG, work)],
+    ['RedisLock.withLock', false, (key, work) => lock.withLock(null, key, LONG, work)],
+    ['oncePer', true, (key, work) => oncePer(lock.mutex(key, REENTRANT), LONG, work)],
     ['campaign', true, leadOnce],
     ['a flight', false, (key, compute) => singleFlight(lock)(key, { get: () => null, compute })],
     ['the drop-in class', false, (key, work) => redlock.using([key], LONG, work)],
@@ -87,7 +89,7 @@ describe('The callback of', () => {
 
     if (!isReentrant) continue;
     it(`${name} lets a lazy query that it returns re-enter the lock`, async () => {
-      const { read } = lock.readWriteLock('key', { reentrant: true });
+      const { read } = lock.readWriteLock('key', REENTRANT);
       let heldCount = 0;
       await run(
         'key',

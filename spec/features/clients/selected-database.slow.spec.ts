@@ -126,6 +126,20 @@ describe('A client that has selected another database', () => {
     expect(await mutex.tryAcquire()).not.to.equal(null);
   });
 
+  it('makes an open lock warn once, and report that it is not ready, until it is back', async () => {
+    const client = new Redis(url);
+    cleanups.push(() => client.disconnect());
+    const lock = await open(client);
+    await client.select(2);
+    for (const key of ['a', 'b']) await configMessageOf(() => lock.mutex(key).tryAcquire());
+
+    expect(warnings).to.have.lengthOf(1);
+    expect(warnings[0]).to.include('has since selected database 2');
+    expect([lock.isReady(), lock.getStatus().canLock]).to.deep.equal([false, false]);
+    await client.select(0);
+    expect(lock.isReady()).to.equal(true);
+  });
+
   for (const name of ['redis', 'redis6']) {
     for (const [state, login] of [
       ['connected', {}],

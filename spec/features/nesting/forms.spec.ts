@@ -2,6 +2,7 @@ import { expect } from 'chai';
 import { ConflictException, InvalidStateException } from 'pip-services4-commons-node';
 import type { RedisLock } from '../../../lib';
 import { LONG, thrownBy, useLocks, useMasters } from '../../support/locks';
+import { until } from '../../support/until';
 
 type Work = () => Promise<unknown>;
 
@@ -29,11 +30,36 @@ for (const [title, hold] of Object.entries(OUTER_CALLS)) {
       });
     }
 
-    it('re-enters the lock if it is a reentrant mutex', async () => {
+    it('re-enters the lock if it is a reentrant mutex that the callback awaits', async () => {
       const mutex = lock.mutex('key', { reentrant: true });
 
       expect(await hold(lock, () => mutex.withLock(done))).to.equal('done');
-      expect(await hold(lock, () => mutex.tryAcquire())).not.to.equal(null);
+    });
+
+    it('re-enters the keys of two such holders with one reentrant mutex', async () => {
+      const both = lock.mutex(['key', 'other'], { reentrant: true });
+
+      expect(await hold(lock, () => lock.mutex('other').withLock(() => both.withLock(done)))).to.equal('done');
+    });
+
+    it('waits for the holder if it is a reentrant mutex in a listener that the callback does not await', async () => {
+      const mutex = lock.mutex('key', { ...WAIT, reentrant: true });
+      const steps: string[] = [];
+      let listener: Promise<unknown> | undefined;
+      await hold(lock, async () => {
+        listener = mutex.withLock(() => steps.push('listener'));
+        await until(() => steps.length > 0 || lock.getStatus().waiters > 0, 'the listener has run, or waits');
+        steps.push('holder');
+      });
+      await listener;
+
+      expect(steps).to.deep.equal(['holder', 'listener']);
+    });
+
+    it('is refused as busy if it is tryAcquire of a reentrant mutex', async () => {
+      const mutex = lock.mutex('key', { reentrant: true });
+
+      expect(await hold(lock, () => mutex.tryAcquire())).to.equal(null);
     });
 
     it('waits until its timeout if it is acquireLock', async () => {

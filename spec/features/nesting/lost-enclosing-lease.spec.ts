@@ -35,7 +35,7 @@ describe('A nested call', () => {
 
     it('throws LOCK_LOST if the lease has expired unnoticed', async () => {
       const mutex = (await locks.open(config())).mutex('key');
-      const within = await mutex.acquire();
+      const within = await mutex.acquire({ autoRenew: false });
       await within.extend(500).catch(() => {});
       await until(() => !within.isValid(), 'the lease has expired');
 

@@ -9,6 +9,7 @@ const REQUESTS: Readonly<Record<string, (name: string) => ContextLike>> = {
   'a trace ID': (name) => name,
   'a context with a trace ID': (name) => Context.fromTraceId(name),
   'a context without a trace ID': () => new Context(),
+  'a context with the same trace ID, as the ticks of a timer do': () => Context.fromTraceId('timer'),
 };
 
 describe('releaseLock among the requests of one instance', () => {
@@ -94,11 +95,9 @@ describe('releaseLock among the requests of one instance', () => {
         await expectFree();
       });
 
-      it('frees a lock that was acquired with null, even after a refusal', async () => {
-        const refused = contextOf('refused');
+      it('frees a lock that was acquired with null', async () => {
         await lock.acquireLock(null, 'key', LONG);
-        expect(await lock.tryAcquireLock(refused, 'key', LONG)).to.equal(false);
-        await lock.releaseLock(refused, 'key');
+        await lock.releaseLock(contextOf('other'), 'key');
 
         await expectFree();
       });
@@ -113,6 +112,26 @@ describe('releaseLock among the requests of one instance', () => {
 
     await expectFree();
     expect(warnings()).to.deep.equal([]);
+  });
+
+  for (const holder of [null, 'timer']) {
+    it(`frees nothing for a refused context if the holder has passed ${holder}`, async () => {
+      const refused = Context.fromTraceId('timer');
+      await lock.acquireLock(holder, 'key', LONG);
+      expect(await lock.tryAcquireLock(refused, 'key', LONG)).to.equal(false);
+      await lock.releaseLock(refused, 'key');
+
+      await expectHeldBy(holder);
+    });
+  }
+
+  it('goes by the trace ID of a context that has asked only for other keys', async () => {
+    const parent = Context.fromTraceId('request');
+    await lock.acquireLock(parent, 'other', LONG);
+    await lock.acquireLock(Context.fromTraceId('request'), 'key', LONG);
+    await lock.releaseLock(parent, 'key');
+
+    await expectFree();
   });
 
   it('frees the lock for a caller who makes a new, empty context for each call', async () => {

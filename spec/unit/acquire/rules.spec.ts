@@ -174,7 +174,7 @@ describe('Every way of acquiring', () => {
   }
 
   for (const [title, args] of Object.entries<Arguments>({
-    'renews the lock by default only for a callback': {},
+    'renews the lock by default only for a callback, or if no TTL is named': {},
     'renews the lock every third of its TTL with autoRenew: true': { autoRenew: true },
     'does not renew the lock with autoRenew: false': { autoRenew: false },
   })) {
@@ -182,7 +182,8 @@ describe('Every way of acquiring', () => {
       await way.call(await open({ ttl: 3_000 }), { ttl: 3_000, ...args });
       await sandbox.clock.tickAsync(2_500);
 
-      expect(await storedTtlMs()).to.equal((args.autoRenew ?? way.has('callback')) ? 2_500 : 500);
+      const isRenewed = args.autoRenew ?? (way.has('callback') || !way.has('ttl'));
+      expect(await storedTtlMs()).to.equal(isRenewed ? 2_500 : 500);
     });
   }
 

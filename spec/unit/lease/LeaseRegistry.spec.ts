@@ -20,26 +20,15 @@ class FakeHolder {
 }
 
 describe('LeaseRegistry', () => {
-  it('unbinds the keys of a removed lease, except one that a later lease has taken', () => {
-    const registry = new LeaseRegistry(false);
-    const [removed, later] = [new FakeHolder(['a', 'b'], true), new FakeHolder(['b'], true)];
-    for (const lease of [removed, later]) {
-      registry.add(lease.asLease(), lease);
-      for (const key of lease.keys) registry.bindKey(key, lease.asLease(), undefined);
-    }
-    registry.remove(removed.asLease());
-
-    expect(registry.unbindKey('a')).to.equal(null);
-    expect(registry.unbindKey('b')).to.equal(later);
-  });
-
   it('sweeps out expired leases, and removes them from their local queues', () => {
-    const registry = new LeaseRegistry(false);
+    const removed: unknown[] = [];
+    const registry = new LeaseRegistry(false, (lease) => removed.push(lease));
     const leases = Array.from({ length: LEASE_COUNT }, (_, index) => new FakeHolder([`key ${index}`], index === 0));
     for (const lease of leases) registry.add(lease.asLease(), lease);
 
     // The first lease is still valid, and the last one was added after the sweep.
     expect(leases.flatMap(({ hasLeft }, index) => (hasLeft ? [] : [index]))).to.eql([0, LEASE_COUNT - 1]);
     expect(registry.validLeases()).to.have.length(1);
+    expect(removed).to.eql(leases.slice(1, -1));
   });
 });

@@ -41,7 +41,7 @@ describe('A lock with many holders', () => {
 
   for (const position of [0, 20, 39]) {
     it(`gives a waiter the permit of holder ${position} of 40 when its lease expires`, async () => {
-      const semaphore = lock.semaphore(`permits ${position}`, 40);
+      const semaphore = lock.semaphore(`permits ${position}`, 40, { autoRenew: false });
       const leases: Lease[] = [];
       while (leases.length < 40) leases.push(await semaphore.acquire({ timeout: 10_000 }));
       // On a busy machine, the lease may expire before the extension has returned, which serves the test as well.

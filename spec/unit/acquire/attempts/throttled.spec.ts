@@ -8,7 +8,7 @@ import { stubSession } from '../stubSession';
 
 describe('A call after timeouts', () => {
   function call(session: AcquireSession, options: { readonly timeout?: number }): Promise<unknown> {
-    const request = buildAcquireRequest(null, ['key'], LONG, options, null, LONG);
+    const request = buildAcquireRequest(null, ['key'], LONG, options, { maxTtlMs: LONG });
     return Promise.allSettled([new AcquireLoop(session, request).tryAcquire()]);
   }
 
