@@ -17,8 +17,8 @@ export const PROGRAM_MUTANTS: readonly Mutant[] = [
   {
     bug: 'releaseLock does nothing',
     file: 'lib/api/RedisLock.ts',
-    text: 'session.leases.unbindKey(key);',
-    replacement: 'null;',
+    text: 'session.keyBindings.claim(key, callerOf(context, key));',
+    replacement: "{ kind: 'none' };",
     ...GENERATED_PROGRAMS,
   },
   {
