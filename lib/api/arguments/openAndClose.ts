@@ -2,7 +2,6 @@
  * Validates the arguments of `open` and `close`. Both take a context first, and containers and event emitters pass all
  * kinds of values there. So only a value that looks like a limit for the wait is refused.
  */
-import { letterDistance } from '../../config/spelling';
 import { checkDuration, isPresent, roundWait, toDisplayText } from '../../contract/argumentChecks';
 import { type ContextLike, plainObjectKeys } from '../../contract/Context';
 import { ErrorCode } from '../../contract/ErrorCode';
@@ -59,7 +58,14 @@ function limitsWait(argument: unknown): boolean {
   return values.some((value) => isPresent(value) && !isSignalName(value));
 }
 
-const isAboutWaiting = (name: string): boolean =>
-  /drain|timeout|signal|wait|grace/i.test(name) || letterDistance(name.toLowerCase(), 'drain') <= 1;
+/** The names under which callers try to limit `open` or `close`, without separators. */
+const LIMIT_NAMES = [
+  /^(connect|connection|open|close|drain|shutdown|wait)?timeout(ms)?$/i,
+  /^(drain|grace|graceful|wait|maxwait)(for|period|time)?(ms)?$/i,
+  /^(abort)?signal$/i,
+];
+
+/** Only a whole name counts, because contexts have fields such as `callbackWaitsForEmptyEventLoop` and `brand`. */
+const isAboutWaiting = (name: string): boolean => LIMIT_NAMES.some((limit) => limit.test(name.replace(/[_-]/g, '')));
 
 const isSignalName = (value: unknown): boolean => typeof value === 'string' && /^SIG[A-Z0-9]+$/.test(value);

@@ -55,7 +55,7 @@ describe('An argument that a call cannot use', () => {
     });
   }
 
-  for (const argument of [5000, signal, { timeout: 5000 }, { signal }]) {
+  for (const argument of [5000, signal, { timeout: 5000 }, { connectTimeout: 5000 }, { signal }]) {
     it(`is refused by open, which does not connect: ${inspect(argument, { depth: 0 })}`, async () => {
       const lock = create();
 
@@ -65,7 +65,7 @@ describe('An argument that a call cannot use', () => {
     });
   }
 
-  for (const argument of [5000, signal, { timeout: 5000 }, { drainMs: '5000' }, { drian: 5000 }]) {
+  for (const argument of [5000, signal, { timeout: 5000 }, { drainMs: '5000' }, { grace_period: 5000 }]) {
     it(`is refused by close, which closes but frees no lock: ${inspect(argument, { depth: 0 })}`, async () => {
       const lock = await open();
       await lock.mutex('key').acquire();
@@ -103,6 +103,16 @@ describe('An argument that a call cannot use', () => {
           .withLock(work),
       ).to.equal('done');
     });
+
+    for (const context of [{ callbackWaitsForEmptyEventLoop: true }, { brand: 'outdoor', sessionTimeout: 900 }]) {
+      it(`in a context whose names only resemble a time limit: ${Object.keys(context).join(', ')}`, async () => {
+        const lock = create();
+        await lock.open(untyped(context));
+        expect(lock.isOpen()).to.equal(true);
+        await lock.close(untyped(context));
+        expect(lock.isOpen()).to.equal(false);
+      });
+    }
 
     it('in what a listener or a callback passes to release', async () => {
       const mutex = (await open()).mutex('key');
