@@ -6,7 +6,7 @@ import { joinQueue, newLocalQueues } from '../../../support/builders';
 
 describe('A local queue of 100,000 waiters', () => {
   const QUEUE_LENGTH = 100_000;
-  const LEASE = { remaining: () => 60_000, watchExpiry: () => {}, verify: () => Promise.resolve() };
+  const LEASE = { remaining: () => 60_000, heldMs: () => 0, watchExpiry: () => {}, verify: () => Promise.resolve() };
   const sandbox = createSandbox();
   let queues: LocalQueues;
   let waiters: LocalWaiter[];
