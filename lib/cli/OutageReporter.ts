@@ -4,11 +4,11 @@
  */
 import { type AttemptResult, describeVote } from '../api/addOns';
 import { quoteKey } from '../contract/printable';
-import { MAX_OUTAGE_MS } from '../recipes/RunMarker';
+import { BRIEF_OUTAGE_MS } from '../recipes/RunMarker';
 import { Timer } from '../runtime/Timer';
 
-/** This is longer than the outage that every periodic job waits out, so that a failover makes cron send no mail. */
-const REPORT_AFTER_MS = MAX_OUTAGE_MS + 5_000;
+/** This is longer than a brief outage, such as a failover, for which cron should send no mail. */
+const REPORT_AFTER_MS = BRIEF_OUTAGE_MS + 5_000;
 
 /** Reports each lasting outage once. The time that the command needs to connect counts as part of the first one. */
 export class OutageReporter {

@@ -96,6 +96,8 @@ describe('A job that runs once per period', () => {
   });
 
   it('blocks reruns for slightly less than the period, because the next timer may fire early', () => {
+    expect(remainingPeriodMs(86_400_000, 0)).to.equal(86_280_000);
+    expect(remainingPeriodMs(3_600_000, 0)).to.equal(3_564_000);
     expect(remainingPeriodMs(600_000, 0)).to.equal(590_000);
     expect(remainingPeriodMs(10_000, 0)).to.equal(9_000);
     expect([remainingPeriodMs(60_000, 54_000), remainingPeriodMs(0, 0)]).to.deep.equal([0, 0]);

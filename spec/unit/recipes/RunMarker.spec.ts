@@ -107,6 +107,24 @@ describe('The run marker of a job', () => {
     expect(await run(second, true)).to.equal(null);
   });
 
+  for (const retry of [false, true]) {
+    it(`lets the next tick run the job after a run that had to wait for an outage (retry: ${retry})`, async () => {
+      const periodMs = 300_000;
+      const nextTickMs = Date.now() + periodMs;
+      for (const server of masters.all) server.rejectWrites('OOM');
+      const running = start(first, retry, undefined, periodMs);
+      await masters.advance(15_000);
+      for (const server of masters.all) server.endFaults();
+      const results = [await masters.run(running, GUARD_MS)];
+      for (const earlyMs of [15_000, 0]) {
+        await masters.advance(nextTickMs - earlyMs - Date.now());
+        results.push(await run(second, retry, undefined, periodMs));
+      }
+
+      expect(results).to.eql(['ran', null, 'ran']);
+    });
+  }
+
   it('does not start the job if it is granted after the period, when the marker of another run may have expired', async () => {
     const patient = await masters.open({ node_timeout: GUARD_MS });
     for (const server of masters.all) server.hang(1_500);

@@ -2,12 +2,14 @@ import { expect } from 'chai';
 import { ConnectionException } from 'pip-services4-commons-node';
 import { spy } from 'sinon';
 import { oncePer } from '../../../lib';
-import { MAX_OUTAGE_MS, OUTAGE_RETRY_MS } from '../../../lib/recipes/RunMarker';
+import { MasterError, type MasterErrorKind } from '../../../lib/protocol/errors';
+import { BRIEF_OUTAGE_MS, OUTAGE_RETRY_MS } from '../../../lib/recipes/RunMarker';
 import { RunOnce } from '../../../lib/recipes/RunOnce';
 import { codeOf } from '../../support/codeOf';
 import { GUARD_MS, useVirtualMasters } from '../../support/virtualMasters';
 
 const PERIOD_MS = 3 * GUARD_MS;
+const HOUR_MS = 3_600_000;
 
 const noQuorumError = (): Error => new ConnectionException(undefined, 'NO_QUORUM', 'Too few masters can vote');
 
@@ -30,36 +32,66 @@ describe('The loop around a job', () => {
     });
   }
 
-  it('gives up during a long outage, although most of its period is left', async () => {
-    const once = new RunOnce(masters.create().mutex('job'), 100 * MAX_OUTAGE_MS, false);
-    const failure = noQuorumError();
-    const startedMs = Date.now();
-    const running = once.run(() => Promise.reject(failure)).catch((error: unknown) => error);
+  describe('in a long outage, with a period of an hour,', () => {
+    interface Outage {
+      /** Why the masters cannot vote, that many seconds after the call. */
+      readonly causeAt: (seconds: number) => MasterErrorKind;
+      readonly options?: object;
+      /** The `--timeout` of `redlock run`. */
+      readonly timeoutMs?: number;
+    }
+    const causeAt = (): MasterErrorKind => 'unreachable';
+    const outages: readonly (readonly [string, number, Outage])[] = [
+      ['the masters are unreachable', 390, { causeAt }],
+      ['they are quarantined', 390, { causeAt: () => 'quarantined' }],
+      ['the password is wrong', 30, { causeAt: () => 'wrong-password' }],
+      ['the key holds other data', 30, { causeAt: () => 'foreign-key' }],
+      ['they return with another password after 100 s', 130, { causeAt: (s) => (s < 100 ? 'loading' : 'no-password') }],
+      ['they deny access for a moment', 390, { causeAt: (s) => (s > 100 && s < 105 ? 'no-permission' : 'timeout') }],
+      ['outage_timeout is 1 s', 30, { causeAt, options: { outage_timeout: 1_000 } }],
+      ['outage_timeout is 60 s', 60, { causeAt, options: { outage_timeout: 60_000 } }],
+      ['the command has no --timeout', 390, { causeAt, timeoutMs: 0 }],
+      ['its --timeout is 1 s', 30, { causeAt, timeoutMs: 1_000 }],
+      ['its --timeout is 60 s', 60, { causeAt, timeoutMs: 60_000 }],
+    ];
 
-    expect(await masters.run(running, MAX_OUTAGE_MS + 2 * OUTAGE_RETRY_MS)).to.equal(failure);
-    expect(Date.now() - startedMs).to.be.at.least(MAX_OUTAGE_MS);
+    for (const [situation, expectedSeconds, { causeAt, options, timeoutMs }] of outages) {
+      it(`gives up after ${expectedSeconds} s if ${situation}`, async () => {
+        const command = timeoutMs === undefined ? undefined : { timeoutMs, warn() {} };
+        const once = new RunOnce(masters.create(options).mutex('job'), HOUR_MS, false, command);
+        const startedMs = Date.now();
+        const seconds = (): number => (Date.now() - startedMs) / 1_000;
+        const running = once.run(() => {
+          const cause = new MasterError('m0:6379', causeAt(seconds()), 'cannot vote');
+          return Promise.reject(Object.assign(noQuorumError(), { cause }));
+        });
+
+        expect(await masters.run(codeOf(running), HOUR_MS)).to.equal('NO_QUORUM');
+        expect(seconds()).to.be.closeTo(expectedSeconds, OUTAGE_RETRY_MS / 1_000);
+      });
+    }
   });
 
   it('runs all of 50 jobs on an idle master that has become slow', async () => {
     const lock = await masters.open({}, 1);
     await masters.advance(3_000);
-    masters.at(0).slowness.begin(1_200, MAX_OUTAGE_MS, 'disk');
+    masters.at(0).slowness.begin(1_200, BRIEF_OUTAGE_MS, 'disk');
     const jobs = Array.from({ length: 50 }, (_, id) => oncePer(lock.mutex(`job ${id}`), 15_000, () => 'ran'));
 
-    expect(await masters.run(Promise.all(jobs), MAX_OUTAGE_MS)).to.eql(jobs.map(() => 'ran'));
+    expect(await masters.run(Promise.all(jobs), BRIEF_OUTAGE_MS)).to.eql(jobs.map(() => 'ran'));
   });
 
   it('does not let the throttle hold back its last try in a long outage', async () => {
     const job = masters.create().mutex('job');
     const withoutRetryLimit = spy(job, 'withoutRetryLimit');
     const mayBeHeldBack: unknown[] = [];
-    const running = new RunOnce(job, 100 * MAX_OUTAGE_MS, false).run(() => {
+    const running = new RunOnce(job, HOUR_MS, false).run(() => {
       mayBeHeldBack.push(withoutRetryLimit.firstCall.args[0]?.isRepeatedAfter?.(500));
       return Promise.reject(noQuorumError());
     });
-    await masters.run(Promise.allSettled([running]), 2 * MAX_OUTAGE_MS);
+    await masters.run(Promise.allSettled([running]), HOUR_MS);
 
-    expect([mayBeHeldBack[1], mayBeHeldBack.at(-1)]).to.eql([true, false]);
+    expect([mayBeHeldBack[1], mayBeHeldBack.at(-5), mayBeHeldBack.at(-1)]).to.eql([true, true, false]);
   });
 
   it('may wait for a whole period again once it has waited for the next one', async () => {

@@ -27,6 +27,14 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     title: 'counts from the start of the job',
   },
   {
+    bug: 'a long wait takes more than a tenth off a run marker',
+    file: 'lib/recipes/RunMarker.ts',
+    text: 'Math.min(marginMs + waitedMs, periodMs * MAX_EARLY_FRACTION)',
+    replacement: 'Math.min(marginMs, periodMs * MAX_EARLY_FRACTION) + waitedMs',
+    spec: 'spec/unit/recipes/RunMarker.spec.ts',
+    title: 'counts from the start of the job',
+  },
+  {
     bug: 'a job that blocks holds back its run marker, and so prolongs it',
     file: 'lib/recipes/RunMarker.ts',
     text: 'flushCommands(this.#session)',
