@@ -19,7 +19,8 @@ const REDLOCK_REMEDY =
 export interface ShutdownOptions {
   /**
    * Whatever brings new work. All entries begin together. A server of `node:http` or `node:https` stops listening and
-   * finishes its responses, so pass it before it gets requests. A function is called and awaited.
+   * finishes its responses, so pass it before it gets requests. A function is called and awaited. A service that has
+   * nothing to stop passes an empty array, so that it exits with 0.
    */
   readonly stop?: readonly ({ closeAllConnections(): void } | (() => unknown))[] | null | undefined;
   /** Closes what the holders need, such as a database pool. It is called and awaited after the lock has closed. */
@@ -43,6 +44,10 @@ export interface ShutdownOptions {
  * its reader, or if a callback is still running at the exit. At the deadline, or at a Ctrl+C more than a second after
  * the first signal, the process prints what it was waiting for, and exits with 1.
  *
+ * A script whose lock is still open after step 2 counts as cut off, and exits with 143, or with 130 after SIGINT, unless
+ * it has set `process.exitCode`. Every program counts as a script unless it passes `stop`, runs a `campaign`, uses the
+ * returned signal, or is part of a `node:cluster`.
+ *
  * Further calls add to the same shutdown. The latest `cleanUp` runs first, and the latest `deadline` applies.
  *
  * ### Example ###
@@ -63,6 +68,7 @@ export function shutDownOnSignal(lock: Lock, options: ShutdownOptions | null = n
   const shutdown = sharedValue('shutdown', () => new Shutdown());
   shutdown.addLock(lock);
   if (isPresent(deadline)) shutdown.deadlineMs = deadline;
+  if (isPresent(stop)) shutdown.hasStopOption = true;
   if (isPresent(cleanUp)) shutdown.addCleanUp(cleanUp);
   for (const [index, entry] of (stop ?? []).entries()) {
     if (typeof entry === 'function') shutdown.addStop(`stop[${index}]`, entry);

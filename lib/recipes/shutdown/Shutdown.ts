@@ -1,5 +1,4 @@
 /** The order of a shutdown, its signals and its deadline. */
-import { setMaxListeners } from 'node:events';
 import type { Server } from 'node:http';
 import { isMainThread } from 'node:worker_threads';
 import { watchCallbacks } from '../../api/addOns';
@@ -7,17 +6,27 @@ import type { Lock } from '../../api/Lock';
 import { InFlight } from '../../runtime/InFlight';
 import { settlesWithin } from '../../runtime/sleep';
 import { MAX_TIMER_MS, stallSafeTimer } from '../../runtime/Timer';
-import { areInUse, describeLocksInUse, hasWaitingCalls, waitUntilUnused, watchNewOpenings } from './locksInUse';
+import {
+  areInUse,
+  areOpen,
+  describeLocksInUse,
+  hasWaitingCalls,
+  waitUntilUnused,
+  watchNewOpenings,
+} from './locksInUse';
 import { flushOutput, tolerateMissingReaders } from './output';
 import { ServerCloser } from './ServerCloser';
-import { stopClusterWorkers } from './stopClusterWorkers';
-import { stoppingController } from './stoppingController';
+import { isInCluster, stopClusterWorkers } from './stopClusterWorkers';
+import { StoppingSignal } from './StoppingSignal';
 
 /** Kubernetes and ECS kill a process 30 s after SIGTERM. */
 const DEFAULT_DEADLINE_MS = 25_000;
 
 /** Under npm, one Ctrl+C arrives twice. A SIGINT within this time of the first signal is taken for such a copy. */
 const DOUBLED_SIGNAL_MS = 1_000;
+
+/** 128 plus the number of the signal, which is what a shell reports for a process that the signal has ended. */
+const INTERRUPTED_CODES = { SIGINT: 130, SIGTERM: 143 };
 
 interface Step {
   /** What the messages call it. */
@@ -28,11 +37,14 @@ interface Step {
 export class Shutdown {
   /** A change after the signal has no effect. */
   deadlineMs = DEFAULT_DEADLINE_MS;
+  /** Whether a call has passed `stop`, even an empty one. */
+  hasStopOption = false;
   #state: 'serving' | 'stopping' | 'interruptible' = 'serving';
   /** The deadline on the monotonic clock. */
   #endMs = Infinity;
   /** How many callbacks of `withLock` and `using` are running under any lock. It is set at the signal. */
   #countCallbacks = (): number => 0;
+  readonly #stopping = new StoppingSignal();
   readonly #locks = new Set<Lock>();
   readonly #stops: Step[] = [{ name: 'the workers of the cluster', run: stopClusterWorkers }];
   readonly #servers: { readonly name: string; readonly closer: ServerCloser }[] = [];
@@ -43,10 +55,10 @@ export class Shutdown {
   constructor() {
     if (!isMainThread)
       process.emitWarning('shutDownOnSignal() has no effect in a worker thread, which gets no signals');
-    // Each open stream of the application may listen to the signal, which is no leak.
-    setMaxListeners(Infinity, stoppingController().signal);
-    process.on('SIGTERM', () => this.#begin());
-    process.on('SIGINT', () => (this.#state === 'interruptible' ? this.#giveUp('was interrupted') : this.#begin()));
+    process.on('SIGTERM', () => this.#begin('SIGTERM'));
+    process.on('SIGINT', () =>
+      this.#state === 'interruptible' ? this.#giveUp('was interrupted') : this.#begin('SIGINT'),
+    );
   }
 
   addLock(lock: Lock): void {
@@ -70,25 +82,27 @@ export class Shutdown {
     this.#cleanUps.unshift({ name: 'cleanUp', run });
   }
 
-  #begin(): void {
+  #begin(signal: keyof typeof INTERRUPTED_CODES): void {
     if (this.#state !== 'serving') return;
     this.#state = 'stopping';
     // If a step blocks the event loop, the copy of the signal must still be read before this timer fires.
     stallSafeTimer(DOUBLED_SIGNAL_MS, () => (this.#state = 'interruptible'));
-    void this.#shutDown(this.deadlineMs);
+    void this.#shutDown(this.deadlineMs, INTERRUPTED_CODES[signal]);
   }
 
-  async #shutDown(deadlineMs: number): Promise<void> {
+  async #shutDown(deadlineMs: number, interruptedCode: number): Promise<void> {
     const deadline = setTimeout(() => this.#giveUp(`has timed out at its deadline of ${deadlineMs} ms`), deadlineMs);
     this.#endMs = performance.now() + deadlineMs;
     tolerateMissingReaders();
     this.#countCallbacks = watchCallbacks();
     let hasHadWork = this.#hasWork();
-    stoppingController().abort();
+    const wasInCluster = isInCluster();
+    this.#stopping.fire();
     await this.#runTogether(this.#stops);
     hasHadWork ||= this.#hasWork();
     await this.#finishWork(hasHadWork);
     const hasLateWork = areInUse(this.#locks);
+    const wasLeftOpen = areOpen(this.#locks);
     await this.#runTogether([...this.#locks].map((lock) => ({ name: 'the drain', run: () => drain(lock) })));
     await this.#disconnect(hasLateWork);
     for (let step = this.#cleanUps.shift(); step !== undefined; step = this.#cleanUps.shift())
@@ -97,6 +111,10 @@ export class Shutdown {
     clearTimeout(deadline);
     await this.#runTogether([{ name: 'the reader of the output', run: () => flushOutput(this.#remainingMs()) }]);
     reportUnfinishedCallbacks(this.#countCallbacks());
+    // A script that has finished has closed its lock. Any other is cut off here, and with the code 0, its scheduler would
+    // take the work for done. A service keeps its lock open, and stopping is its normal end.
+    const isService = this.hasStopOption || this.#stopping.isUsed || wasInCluster;
+    if (wasLeftOpen && !isService) process.exitCode ??= interruptedCode;
     // PM2's agent, or any connection that the application has left open, would keep the process alive.
     process.exit();
   }

@@ -45,6 +45,11 @@ export function areInUse(locks: ReadonlySet<Lock>): boolean {
   return [...locks].map(statusOf).some(({ held, waiters }) => held + waiters > 0);
 }
 
+/** Whether one of the locks is open, or is still connecting. */
+export function areOpen(locks: ReadonlySet<Lock>): boolean {
+  return [...locks].some((lock) => statusOf(lock).isOpen || isOpening(lock));
+}
+
 export function hasWaitingCalls(locks: ReadonlySet<Lock>): boolean {
   return [...locks].some((lock) => statusOf(lock).waiters > 0);
 }

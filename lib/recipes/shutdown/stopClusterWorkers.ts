@@ -1,5 +1,17 @@
 import type { Cluster, Worker } from 'node:cluster';
 
+/** An import would slow down the start of every program. Early versions of Bun 1.2 lack this function. */
+const loadCluster = (): Cluster | undefined =>
+  process.getBuiltinModule?.('node:cluster') as unknown as Cluster | undefined;
+
+const clusterWorkers = (): readonly Worker[] =>
+  Object.values(loadCluster()?.workers ?? {}).filter((worker) => worker !== undefined);
+
+/** Whether this process is a worker of `node:cluster`, or has any. */
+export function isInCluster(): boolean {
+  return loadCluster()?.isWorker === true || clusterWorkers().length > 0;
+}
+
 /**
  * Passes the signal on to the workers of `node:cluster`, if this process has any, and waits for them. A platform
  * signals only the primary, and workers exit as soon as their primary does.
@@ -7,10 +19,7 @@ import type { Cluster, Worker } from 'node:cluster';
  * @throws Error if a worker has failed, once all of them have exited
  */
 export async function stopClusterWorkers(): Promise<void> {
-  // An import would slow down the start of every program. Early versions of Bun 1.2 lack this function.
-  const cluster = process.getBuiltinModule?.('node:cluster') as unknown as Cluster | undefined;
-  const workers = Object.values(cluster?.workers ?? {}).filter((worker) => worker !== undefined);
-  const running = workers.filter((worker) => !worker.isDead());
+  const running = clusterWorkers().filter((worker) => !worker.isDead());
   await Promise.all(running.map(stopWorker));
   const failures = running
     .filter((worker) => worker.process.exitCode !== 0)

@@ -1,12 +1,13 @@
 /** Runs each remedy of docs/shutdown.md for work that does not end by itself. */
 import { once } from 'node:events';
 import { expect } from 'chai';
-import { LOCK_OPTIONS, serverWith } from '../../features/shutdown/programParts';
+import { LOCK_OPTIONS, PRELUDE, serverWith } from '../../features/shutdown/programParts';
 import { bodyOf, EARLY_DRAIN, SHORT_DEADLINE, useRunningServices } from '../../features/shutdown/RunningService';
 import { useMasters } from '../../support/locks';
 import { codeIn } from '../../support/pages';
 import { until } from '../../support/until';
 import { blockWith } from './fragments';
+import { useServices } from './Services';
 import { callFor, PAGE, REMEDIES } from './shutdownPage';
 
 const WEBSOCKET_HANDSHAKE = [
@@ -29,6 +30,7 @@ describe('Work that does not end by itself:', function () {
   const masters = useMasters(1);
   const buildWork = useRunningServices(masters);
   const build = (program: string) => buildWork({ program: `const { REMEDY } = process.env; ${program}`, calls: 0 });
+  const buildProgram = useServices();
   const covered: string[] = [];
 
   /** Defines the test of the row that starts with `work`, and passes it the first code in that row's remedy. */
@@ -242,19 +244,26 @@ describe('Work that does not end by itself:', function () {
     expect(await remedied.outcome(), remedied.process.output).to.deep.equal([0, false]);
   });
 
-  itOfRow('A script', 'exits with 0 halfway, unless it sets its exit code', async (remedy) => {
-    const start = build(`
-      let hasFinished = false;
-      shutDownOnSignal(lock, { cleanUp() { if (REMEDY && !hasFinished) ${remedy}; } });
-      void charge().then(() => sleep(600_000)).then(() => (hasFinished = true));`);
-    const [plain, remedied] = await Promise.all([start({}, 1), start(WITH_REMEDY, 1)]);
-    for (const service of [plain, remedied]) {
-      await service.signal();
-      service.finishWork();
-    }
+  itOfRow('A script', 'exits with 143 halfway, and with 0 once it has closed its lock', async (remedy) => {
+    // The other programs of this file pass `stop`, and so count as services.
+    const start = buildProgram(
+      PRELUDE,
+      `shutDownOnSignal(lock);
+      process.on('SIGTERM', () => console.log('stopping'));
+      await charge();
+      if (process.env.HAS_MORE_STEPS) await sleep(600_000);
+      ${remedy};`,
+    );
+    const endings = [{ HAS_MORE_STEPS: 'yes' }, {}].map(async (variables, index) => {
+      const script = start({ ...variables, KEY: `script-${index}`, REDIS_PORT: String(masters[0]?.port) });
+      await script.printed('working');
+      script.child.kill('SIGTERM');
+      await script.printed('stopping');
+      script.child.stdin.write('finish');
+      return script.ended();
+    });
 
-    expect(await plain.outcome()).to.deep.equal([0, false]);
-    expect(await remedied.outcome()).to.deep.equal([1, false]);
+    expect(await Promise.all(endings)).to.deep.equal([143, 0]);
   });
 
   itOfRow('An export', 'fails the process, but learns of that only from a pipeline', async (remedy) => {

@@ -1,0 +1,36 @@
+import { getEventListeners, setMaxListeners } from 'node:events';
+import { abortOnRead } from '../../lease/leaseSignal';
+import { isSourceOfSignal } from '../../runtime/isSourceOfSignal';
+import { stoppingController } from './stoppingController';
+
+/** Fires the signal that `shutDownOnSignal` returns, and notices whether the program uses it, as every `campaign` does. */
+export class StoppingSignal {
+  readonly #controller = stoppingController();
+  #isUsed = false;
+
+  constructor() {
+    const { signal } = this.#controller;
+    // Each open stream of the application may listen to the signal, which is no leak.
+    setMaxListeners(Infinity, signal);
+    // A loop that checks `aborted` has no listener. The signal is never due, so a read is only recorded.
+    const recordRead = (): false => {
+      this.#isUsed = true;
+      return false;
+    };
+    abortOnRead(signal, recordRead, () => {});
+  }
+
+  /** Whether the signal has ever been read, or anything depended on it when it fired. */
+  get isUsed(): boolean {
+    return this.#isUsed;
+  }
+
+  fire(): void {
+    const { signal } = this.#controller;
+    // From Node.js 24 on, `AbortSignal.any` neither reads its sources nor listens to them.
+    const wasUsed = this.#isUsed || getEventListeners(signal, 'abort').length > 0 || isSourceOfSignal(signal);
+    this.#controller.abort();
+    // Deno's `abort()` reads the signal, which must not count as a use.
+    this.#isUsed = wasUsed;
+  }
+}
