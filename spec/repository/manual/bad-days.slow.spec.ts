@@ -217,6 +217,17 @@ describe('On a bad day,', function () {
     });
   }
 
+  for (const name of ['bullmq.mts', 'nestjs.mts']) {
+    it(`${name} counts an attempt if a lock inside its work is busy`, async () => {
+      const { source } = RECIPES[name] ?? expect.fail(`${name} is not a recipe`);
+      const caller = `${QUEUE_A_PAYMENT}
+        const call = async (id) => (await payment(id), (await queue.getCompleted(0, 0))[0].attemptsMade);`;
+      const seen = await run(WORK, source(), caller, callsWith(['finds a busy lock']));
+
+      expect(seen.outcomes, seen.log).to.deep.equal(['2']);
+    });
+  }
+
   it('the Fastify service responds to a malformed body with 400', async () => {
     const request = { method: 'POST', url: '/rebuild', headers: { 'content-type': 'application/json' }, payload: '{' };
     const call = `console.log('outcome:', (await app.inject(${JSON.stringify(request)})).statusCode); process.exit();`;

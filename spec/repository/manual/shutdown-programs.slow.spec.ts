@@ -7,7 +7,6 @@ import { expect } from 'chai';
 import { LOCK_OPTIONS } from '../../features/shutdown/programParts';
 import { useMasters } from '../../support/locks';
 import { pageAt } from '../../support/pages';
-import { PATIENT_MS, until } from '../../support/until';
 import { blockWith, completed, partBefore, replaced } from './fragments';
 import { useServices, type Service } from './Services';
 
@@ -22,6 +21,15 @@ describe('After SIGTERM,', function () {
   this.timeout(300_000);
   const masters = useMasters(1);
   const build = useServices();
+  let queue: Queue;
+
+  beforeEach(() => {
+    queue = new Queue('payments', { connection: { host: '127.0.0.1', port: masters[0]?.port ?? 0 } });
+  });
+  afterEach(async () => {
+    await queue.obliterate({ force: true });
+    await queue.close();
+  });
 
   function start(...parts: readonly string[]): Service {
     const text = replaced(parts.join('\n'), '6381', String(masters[0]?.port));
@@ -35,10 +43,10 @@ describe('After SIGTERM,', function () {
     return [await service.ended(), (await masters[0]?.command('EXISTS', key)) === 1];
   }
 
-  /** The recipe of a queue worker without its demonstration. Its jobs do `work` under the lock `account`. */
+  /** The recipe of a queue worker without its demonstration. Its jobs do `work`. */
   function workerIn(file: string): string {
     const recipe = partBefore(pageAt(`examples/recipes/${file}`).text, '// This example');
-    return replaced(replaced(recipe, '`accounts/${data.account}`', "'account'"), '() => pay(data)', 'work');
+    return replaced(recipe, '() => pay(data)', 'work');
   }
 
   const exampleWith = (text: string): string => completed(blockWith('docs/jobs.md', text)).text;
@@ -47,19 +55,27 @@ describe('After SIGTERM,', function () {
 
   for (const file of ['bullmq.mts', 'nestjs.mts']) {
     it(`the worker of ${file} finishes its running jobs, and leaves the others in the queue`, async () => {
-      const queue = new Queue('payments', { connection: { host: '127.0.0.1', port: masters[0]?.port ?? 0 } });
-      try {
-        const service = start(WORK, workerIn(file), "await queue.addBulk(Array(100).fill({ name: 'pay', data: {} }));");
-        await until(async () => (await queue.getActiveCount()) === 10, 'ten jobs are running', PATIENT_MS);
+      const service = start(WORK, workerIn(file));
+      await queue.addBulk(Array.from({ length: 100 }, (_, account) => ({ name: 'pay', data: { account } })));
+      await service.printed('working', 10);
 
-        expect(await stop(service, 'account'), service.output).to.deep.equal([0, false]);
-        // A job whose attempt has failed would be delayed.
-        const counts = await queue.getJobCounts('completed', 'waiting', 'active', 'delayed', 'failed');
-        expect(counts).to.include({ completed: 10, waiting: 90, active: 0, delayed: 0, failed: 0 });
-      } finally {
-        await queue.obliterate({ force: true });
-        await queue.close();
-      }
+      expect(await stop(service, 'accounts/0'), service.output).to.deep.equal([0, false]);
+      // A job whose attempt has failed would be delayed.
+      const counts = await queue.getJobCounts('completed', 'waiting', 'active', 'delayed', 'failed');
+      expect(counts).to.include({ completed: 10, waiting: 90, active: 0, delayed: 0, failed: 0 });
+    });
+
+    it(`the worker of ${file} has delayed the jobs of a busy account without failing them, and begun another's`, async () => {
+      const service = start(WORK, workerIn(file));
+      const accounts = [...Array<string>(30).fill('busy'), 'quiet'];
+      await queue.addBulk(accounts.map((account) => ({ name: 'pay', data: { account } })));
+      await service.printed('working', 2);
+
+      expect(await stop(service, 'accounts/busy'), service.output).to.deep.equal([0, false]);
+      // These jobs have only one attempt.
+      expect(await queue.getJobCounts('active', 'failed')).to.include({ active: 0, failed: 0 });
+      const counts = await queue.getJobCounts('completed', 'waiting', 'delayed');
+      expect(Object.values(counts).reduce((sum, count) => sum + count)).to.equal(accounts.length);
     });
   }
 
@@ -84,10 +100,18 @@ describe('After SIGTERM,', function () {
 
   it('the leader steps down, and finishes the clean-up in lead', async () => {
     const cleanUp = "try { $& } finally { console.log(await sleep(1_500, 'cleaned up')); }";
-    const service = start(replaced(leader("console.log('working')"), /while \(!signal.*;/, cleanUp));
+    const service = start(replaced(leader("console.log('working')"), /while \(!signal[^]*?\n {2}}/, cleanUp));
 
     expect(await stop(service, 'billing'), service.output).to.deep.equal([0, false]);
     expect(service.output).to.equal('working\ncleaned up\n');
+  });
+
+  it('the leader has logged a failed round, and gone on', async () => {
+    const round = "async () => { if (rounds++ === 0) throw new Error('no database'); console.log('working'); }";
+    const service = start('let rounds = 0;', replaced(exampleWith('campaign('), 'async () => {}', round));
+
+    expect(await stop(service, 'billing'), service.output).to.deep.equal([0, false]);
+    expect(service.output).to.include('no database');
   });
 
   // The programs share one test, so that their real deadline has to pass only once.
