@@ -50,4 +50,18 @@ describe('redlock run, during a long wait without a terminal', function () {
     expect(await healthy.ended).to.deep.equal({ code: 0, output: '', errors: '' });
     expect(await full.ended).to.include({ code: 0, output: 'ran\n' });
   });
+
+  it('runs a nightly job whose server is down from the start for more than half a minute', async () => {
+    const server = await RedisServer.start();
+    servers.push(server);
+    await server.kill();
+    const { child, ended } = start(['run', 'report', '--skip', '--once-per', '12h', '--', 'echo', 'ran'], server.uri);
+    let errors = '';
+    child.stderr?.on('data', (text: string) => (errors += text));
+    await until(() => errors.includes('still waiting'), 'the command reports the outage', 2 * PATIENT_MS);
+    expect(errors).to.include('unreachable');
+    await server.start();
+
+    expect(await ended).to.include({ code: 0, output: 'ran\n' });
+  });
 });

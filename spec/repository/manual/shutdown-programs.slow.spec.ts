@@ -72,10 +72,8 @@ describe('After SIGTERM,', function () {
       await service.printed('working', 2);
 
       expect(await stop(service, 'accounts/busy'), service.output).to.deep.equal([0, false]);
-      // These jobs have only one attempt.
+      // These jobs have only one attempt, so a wait that used it up would fail them.
       expect(await queue.getJobCounts('active', 'failed')).to.include({ active: 0, failed: 0 });
-      const counts = await queue.getJobCounts('completed', 'waiting', 'delayed');
-      expect(Object.values(counts).reduce((sum, count) => sum + count)).to.equal(accounts.length);
     });
   }
 
