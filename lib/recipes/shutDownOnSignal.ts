@@ -44,9 +44,9 @@ export interface ShutdownOptions {
  * its reader, or if a callback is still running at the exit. At the deadline, or at a Ctrl+C more than a second after
  * the first signal, the process prints what it was waiting for, and exits with 1.
  *
- * A script whose lock is still open after step 2 counts as cut off, and exits with 143, or with 130 after SIGINT, unless
- * it has set `process.exitCode`. Every program counts as a script unless it passes `stop`, runs a `campaign`, uses the
- * returned signal, or is part of a `node:cluster`.
+ * A script whose lock is still open after step 2 counts as cut off, and exits with 143, or with 130 after SIGINT,
+ * unless it has set `process.exitCode`. Every program counts as a script unless it passes `stop`, runs a `campaign`,
+ * uses the returned signal, or is part of a `node:cluster`.
  *
  * Further calls add to the same shutdown. The latest `cleanUp` runs first, and the latest `deadline` applies.
  *

@@ -111,8 +111,8 @@ export class Shutdown {
     clearTimeout(deadline);
     await this.#runTogether([{ name: 'the reader of the output', run: () => flushOutput(this.#remainingMs()) }]);
     reportUnfinishedCallbacks(this.#countCallbacks());
-    // A script that has finished has closed its lock. Any other is cut off here, and with the code 0, its scheduler would
-    // take the work for done. A service keeps its lock open, and stopping is its normal end.
+    // A script that has finished has closed its lock. Any other is cut off here, and with the code 0, its scheduler
+    // would take the work for done. A service keeps its lock open, and stopping is its normal end.
     const isService = this.hasStopOption || this.#stopping.isUsed || wasInCluster;
     if (wasLeftOpen && !isService) process.exitCode ??= interruptedCode;
     // PM2's agent, or any connection that the application has left open, would keep the process alive.

@@ -3,7 +3,7 @@ import { abortOnRead } from '../../lease/leaseSignal';
 import { isSourceOfSignal } from '../../runtime/isSourceOfSignal';
 import { stoppingController } from './stoppingController';
 
-/** Fires the signal that `shutDownOnSignal` returns, and notices whether the program uses it, as every `campaign` does. */
+/** Fires the signal that `shutDownOnSignal` returns, and notices whether the program or a `campaign` uses it. */
 export class StoppingSignal {
   readonly #controller = stoppingController();
   #isUsed = false;
