@@ -79,19 +79,21 @@ describe('A job that several hosts start with redlock run', function () {
   const markerTtlMs = async (): Promise<number> =>
     Math.max(...(await Promise.all(masters.map((master) => master.command('PTTL', RUN_MARKER)))).map(Number));
 
-  it('records the whole period after waiting for the lock', async () => {
+  it('counts its wait for the lock towards the period', async () => {
     const lock = await locks.open({ connections: addressesOf(masters) });
     const held = await lock.mutex('job').acquire({ autoRenew: true });
+    const sinceMs = performance.now();
     const { ended } = host('--once-per 10m --timeout 1h', './work');
     await until(
       async () => ((await lock.inspect('job')).waiters[0]?.waitedMs ?? 0) > 3000,
       'the command has waited for 3 s',
       PATIENT_MS,
     );
-    const sinceMs = performance.now();
     await held.release();
     await work.begun();
-    expect((await markerTtlMs()) + performance.now() - sinceMs).to.be.above(589_000);
+    const ttlMs = await markerTtlMs();
+    expect(ttlMs + performance.now() - sinceMs).to.be.above(589_000);
+    expect(ttlMs).to.be.below(590_000 - 2_900);
     work.finish();
     expect((await ended).code).to.equal(0);
   });

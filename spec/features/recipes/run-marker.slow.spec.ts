@@ -62,17 +62,17 @@ describe('The run marker of a job', () => {
         expect(await existsOnAll(masters, MARKER)).to.equal(true);
       });
 
-      it('lasts for a whole period from the start of a job that had to wait for Redis', async () => {
+      it('lasts for 99% of the period from the call of a job that had to wait for Redis', async () => {
         const lock = await locks.open({ connections: addressesOf(proxies), options: { connect_timeout: LONG } });
         await cutOff(lock);
+        const calledMs = performance.now();
         const result = inBackground(oncePer(lock.mutex('job'), HOUR_MS, () => 42, { retry }));
         await sleep(1_000);
-        const reconnectedMs = performance.now();
         await reconnect();
         expect(await result).to.equal(42);
 
         const ttls = await Promise.all(masters.map((master) => master.command('PTTL', MARKER)));
-        expect(Math.max(...ttls.map(Number)) + performance.now() - reconnectedMs).to.be.above(HOUR_MS - 10_000 - 10);
+        expect(Math.max(...ttls.map(Number)) + performance.now() - calledMs).to.be.above(0.99 * HOUR_MS - 10);
       });
 
       it('is not written by a host that reaches Redis only after its period, when the marker of another has expired', async () => {

@@ -30,7 +30,7 @@ describe('A job whose period has been shortened', () => {
 
         expect(await oncePer(lockerOf(lock), MINUTE_MS, job, { retry })).to.equal(null);
         expect(warnings).to.have.lengthOf(1);
-        expect(warnings[0]).to.include('"digest"').and.include('720 minutes').and.include(`"${MARKER}"`);
+        expect(warnings[0]).to.include('"digest"').and.include('718 minutes').and.include(`"${MARKER}"`);
         await lock.forceRelease(MARKER);
         expect(await oncePer(lockerOf(lock), MINUTE_MS, job, { retry })).to.equal('ran');
       });
