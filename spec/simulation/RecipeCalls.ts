@@ -50,7 +50,7 @@ export class RecipeCalls {
     // All hosts of a job agree on its period and on `retry`.
     const name = `${isRetried ? 'retried' : 'job'}-${periodMs}`;
     const key = client.fullKey(name);
-    const maxWaitMs = Math.min(periodMs, MAX_JOB_WAIT_MS);
+    const maxWaitMs = Math.min(periodMs, BRIEF_OUTAGE_MS + 0.1 * periodMs);
     client.call({ name: `oncePer ${key}`, maxMs: maxWaitMs + overheadMs(client) }, async (call) => {
       const observer = periods.onCalled(client, key, job);
       const onSettled = skips.onCalled(client, key);
@@ -189,8 +189,11 @@ function sleep(ms: number, signal?: CancelSignal): Promise<void> {
 
 const CAMPAIGN_CODES: readonly unknown[] = ['NOT_OPENED', 'NOT_A_MASTER'];
 
-/** A job keeps trying for this long during an outage. No job with `retry` has a longer period in a schedule. */
-const MAX_JOB_WAIT_MS = 30_000;
+/**
+ * During an outage, a job keeps trying for this long and for a tenth of its period. No job with `retry` has a longer
+ * period in a schedule.
+ */
+const BRIEF_OUTAGE_MS = 30_000;
 
 /** The time that a call may need beyond its wait: to open the lock, for its last attempts, and for the releases. */
 function overheadMs({ isOpen }: Client): number {

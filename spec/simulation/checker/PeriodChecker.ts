@@ -38,7 +38,8 @@ export class PeriodChecker {
         // The marker's TTL starts before the callback does, and the process may have been stalled in between.
         const leadMs = CLAIM_MS + client.process.stalledMs - stalledMs;
         const startedMs = environment.nowMs;
-        const untilMs = Math.max(calledMs, startedMs - leadMs) + guaranteedPartOf(job.periodMs);
+        const waitedMs = startedMs - calledMs;
+        const untilMs = Math.max(calledMs, startedMs - leadMs) + guaranteedPartOf(job.periodMs, waitedMs);
         run = { client, key, startedMs, untilMs, finishedMs: null, isFinal: !job.isRetried };
         this.#runs.push(run);
         this.#checkRepeats(key);
@@ -102,9 +103,13 @@ interface Run {
   isFinal: boolean;
 }
 
-/** A marker expires 10% early, but at most 10 s, and a master's clock may run 1% fast. */
-function guaranteedPartOf(periodMs: number): number {
-  return 0.99 * (periodMs - Math.min(10_000, 0.1 * periodMs));
+/**
+ * A marker expires early by 1% (from 10 s to 2 minutes) plus the wait of its call, but by at most 10%. A master's clock may
+ * also run 1% fast.
+ */
+function guaranteedPartOf(periodMs: number, waitedMs = 0): number {
+  const marginMs = Math.min(120_000, Math.max(10_000, 0.01 * periodMs));
+  return 0.99 * (periodMs - Math.min(marginMs + waitedMs, 0.1 * periodMs));
 }
 
 /** The time from writing a marker to the start of the callback, if masters reply as late as `node_timeout` allows. */
