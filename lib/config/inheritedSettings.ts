@@ -12,7 +12,7 @@ const OBSERVERS = ['logger', 'counters'];
 const SECTIONS = ['connections', 'connection', 'credentials', 'credential', 'options'];
 const SHARED = [...SECTIONS, ...OBSERVERS, ...ANYWHERE, ...AUTH_KEYS, ...KNOWN_OPTIONS.map((key) => `options.${key}`)];
 const CONNECTION = [...CONNECTION_KEYS, ...ANYWHERE, 'database', 'path', 'socket'];
-const TLS = [...TLS_KEYS.map((key) => key.replace(/^\w+\./, '')), 'checkServerIdentity'];
+const TLS = [...TLS_KEYS.map((key) => key.replace(/^\w+\./, '')), 'checkServerIdentity', 'secureContext', 'pfx'];
 
 /** The names that each kind of section is asked for. Other getters belong to the application, and are not called. */
 const NAMES = new Map<string, readonly string[]>([
@@ -20,7 +20,7 @@ const NAMES = new Map<string, readonly string[]>([
   ['connections', []],
   ['connection', CONNECTION],
   ['credentials', []],
-  ['credential', [...CREDENTIAL_KEYS, ...TLS_FILE_KEYS]],
+  ['credential', [...CREDENTIAL_KEYS, 'tls', 'ssl', ...TLS_FILE_KEYS]],
   ['options', [...KNOWN_OPTIONS, ...OBSERVERS, ...ANYWHERE]],
   ['socket', ['host', 'port', 'path', ...TLS]],
   ['tls', TLS],

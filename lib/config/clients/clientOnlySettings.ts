@@ -3,7 +3,7 @@
  */
 
 const ADDRESS_OR_SENTINEL_OPTION = /^(?:natMap|nodeAddressMap|dnsLookup|sentinelTLS|enableTLSForSentinelMode)\b/;
-const SOCKET_OPTION = /^(?:tls|ssl|socket)\.(?:checkServerIdentity|lookup|pfx)\b/;
+const SOCKET_OPTION = /^(?:tls|ssl|socket)\.(?:checkServerIdentity|lookup)\b/;
 
 /** Returns the key of such an option without the keys inside it, such as the addresses of a `natMap`, or else null. */
 export const clientOnlyNameOf = (key: string): string | null =>

@@ -9,20 +9,26 @@ import type { UnreadFunctions } from '../clients/clientOptions';
 import type { ConnectionConfig } from '../ConnectionConfig';
 import { parseHost } from '../uri/redisUri';
 import type { Section } from '../Section';
-import { type IdentityCheck, withIdentityCheck } from './tls';
+import { type IdentityCheck, POLICY_KEYS, withIdentityCheck } from './tls';
 
 /**
  * The connection's own TLS settings take precedence, whether they come from `tls`, from the URL or from a shared
- * section. Only `checkServerIdentity` always applies, because it may pin a certificate.
+ * section. Only `checkServerIdentity` always applies, because it may pin a certificate, and so do the versions and
+ * ciphers that the connection does not set.
  */
 export function withSocketTls(connection: ConnectionConfig, functions: UnreadFunctions): ConnectionConfig {
   const { section, endpoint } = connection;
   if (!endpoint?.tls) return connection;
   const socket = section.subsection('socket');
-  const hasOwnSettings = !endpoint.tls.filter((key) => key !== 'enabled').isBlank;
-  const usable = socket.filter((key) => section.has('url') && !hasOwnSettings && isUsable(socket, key));
+  const own = endpoint.tls;
+  const hasOwnSettings = !own.filter((key) => key !== 'enabled').isBlank;
+  const usable = socket.filter((key) =>
+    POLICY_KEYS.includes(key)
+      ? socket.has(key) && !own.has(key)
+      : section.has('url') && !hasOwnSettings && isUsable(socket, key),
+  );
   const check = functions.get(socket.fullKey('checkServerIdentity')) as IdentityCheck | undefined;
-  const material = usable.isBlank ? endpoint.tls : usable;
+  const material = usable.isBlank || hasOwnSettings ? own.overlaidWith(usable) : usable;
   const tls = check === undefined ? material : withIdentityCheck(material, check);
   const applied = [
     ...usable.keys(),

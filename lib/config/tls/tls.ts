@@ -4,7 +4,7 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { promises as files } from 'node:fs';
-import { createSecureContext } from 'node:tls';
+import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { configError, PASS_THE_CLIENT } from '../../contract/configErrors';
 import { ErrorCode } from '../../contract/ErrorCode';
 import { clientOnlyNameOf } from '../clients/clientOnlySettings';
@@ -15,15 +15,28 @@ import { Section, normalizeKey, wordsOf } from '../Section';
 export const CHECK_PEM = 'Check that the certificates and keys are complete and in PEM format';
 
 /** The two spellings of the setting that turns certificate verification on or off. */
-const VERIFICATION_KEYS: readonly string[] = ['reject_unauthorized', 'rejectUnauthorized'];
-const SECTION_KEYS: readonly string[] = ['ca', 'crl', 'cert', 'key', 'passphrase', 'servername', ...VERIFICATION_KEYS];
+export const VERIFICATION_KEYS: readonly string[] = ['reject_unauthorized', 'rejectUnauthorized'];
+const VERSION_KEYS: readonly string[] = ['minVersion', 'maxVersion'];
+const VERSIONS: readonly string[] = ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'];
+/** The settings that limit what the handshake may agree on. */
+export const POLICY_KEYS: readonly string[] = [...VERSION_KEYS, 'ciphers'];
+const SECTION_KEYS: readonly string[] = [
+  'ca',
+  'crl',
+  'cert',
+  'key',
+  'passphrase',
+  'servername',
+  ...VERIFICATION_KEYS,
+  ...POLICY_KEYS,
+];
 
 /** Keys that turn TLS on or off. */
 const FLAGS: readonly string[] = ['tls', 'ssl', 'secure', 'use_tls', 'use_ssl', 'tls.enabled', 'ssl.enabled'];
 const FLAG_SPELLINGS: readonly string[] = FLAGS.map(normalizeKey);
 
 /** What Pip.Services calls the files of a TLS section. */
-const FILE_NAMES = new Map([
+export const FILE_NAMES: ReadonlyMap<string, string> = new Map([
   ['ssl_ca_file', 'ca'],
   ['ssl_crt_file', 'cert'],
   ['ssl_key_file', 'key'],
@@ -238,8 +251,10 @@ export async function loadTls(material: Section): Promise<TlsSettings> {
       );
     }
   }
+  const policy = readPolicy(material);
   const secureContext = withTlsError(path, 'was rejected by OpenSSL', CHECK_PEM, () =>
     createSecureContext({
+      ...policy,
       ...(crl.length > 0 && { crl }),
       ...(ca.length > 0 && { ca }),
       ...(key !== undefined && { cert, key, passphrase }),
@@ -256,6 +271,22 @@ export async function loadTls(material: Section): Promise<TlsSettings> {
     ...(texts.flat().length > 0 && { reload }),
   });
   return settings;
+}
+
+/** Checks the versions and the ciphers on their own, so that the error for one does not blame the certificates. */
+function readPolicy(material: Section): SecureContextOptions {
+  for (const key of VERSION_KEYS) {
+    const version = material.text(key);
+    if (version !== null && !VERSIONS.includes(version))
+      throw material.invalidValueError(key, version, `one of ${VERSIONS.join(', ')}`);
+  }
+  const keys = POLICY_KEYS.filter((key) => material.has(key));
+  const policy: SecureContextOptions = Object.fromEntries(keys.map((key) => [key, material.text(key)]));
+  if (material.has('ciphers')) {
+    const advice = 'List names that `openssl ciphers` prints, separated by colons';
+    withTlsError(material.fullKey('ciphers'), 'was rejected by OpenSSL', advice, () => createSecureContext(policy));
+  }
+  return policy;
 }
 
 /**

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { expect } from 'chai';
 import { ConfigException } from 'pip-services4-commons-node';
 import { ConfigParams, Descriptor, References } from '../../../lib';
@@ -46,6 +47,36 @@ describe('A TLS setting', () => {
     const refused = locks.open(connectionWith('revoked.crl'), collectWarnings([]));
     expect(String(await rejectionOf(refused))).to.match(/revoked/i);
   });
+
+  const CIPHER = 'ECDHE-ECDSA-AES128-GCM-SHA256';
+  const policies: readonly (readonly [name: string, offered: string, met: string, unmet: string])[] = [
+    ['minVersion', 'TLSv1.2', 'TLSv1.2', 'TLSv1.3'],
+    ['maxVersion', 'TLSv1.3', 'TLSv1.3', 'TLSv1.2'],
+    ['ciphers', 'TLSv1.2', CIPHER, 'ECDHE-ECDSA-AES256-GCM-SHA384'],
+  ];
+  for (const [name, offered, met, unmet] of policies) {
+    it(`applies if it is ${name}, in tls and in socket`, async () => {
+      const limits = ['--tls-auth-clients', 'no', '--tls-protocols', offered, '--tls-ciphers', CIPHER];
+      const url = `rediss://${host}:${await serve('server', limits)}`;
+      const forms = (policy: object): readonly object[] => [
+        { url, tls: { ca, ...policy } },
+        { url, tls: { ca }, socket: policy },
+        { url, socket: { ca: readFileSync(ca), ...policy } },
+      ];
+
+      for (const config of forms({ [name]: met })) expect(await lockWith(config)).to.eql([]);
+      for (const config of forms({ [name]: unmet })) {
+        const refused = locks.open({ ...config, options: { connect_timeout: 1_000 } }, collectWarnings([]));
+        expect(String(await rejectionOf(refused))).to.match(/protocol.version|handshake.failure/i);
+      }
+    });
+
+    it(`is refused if it is an invalid ${name}`, async () => {
+      const { details } = await configErrorOf(() => lockWith({ host, port: 1, tls: { [name]: '1.3' } }));
+
+      expect(details.get('key')).to.equal(`tls.${name}`);
+    });
+  }
 
   const files = {
     ssl_ca_file: ca,

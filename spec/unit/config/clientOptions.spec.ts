@@ -235,7 +235,7 @@ describe('The options of Redis clients', () => {
   });
 
   it('do not turn TLS on with a socket section in which it is off', async () => {
-    const config = parseConfig({ socket: { ...NODE, servername: 'b' } });
+    const config = parseConfig({ socket: { ...NODE, tls: false, servername: 'b' } });
     expect(await masterOf(config)).to.include({ address: 'b:7000', tls: null });
   });
 
