@@ -26,7 +26,9 @@ describe('A setting that nothing reads', () => {
     [{ connection, db: { host: 'pg' } }, 'db.host'],
     [{ connection: 'redis://a:7000', options: { port: 6379 } }, 'options.port'],
     [{ connection, credential: { password: 'p', port: 7000 } }, 'credential.port'],
-    [{ connection: { uri: connection, port: 7000 } }, 'connection.port'],
+    [{ connection: { uri: 'redis://a:6379', port: 7000 } }, 'connection.port'],
+    [{ url: 'redis://[::1]:6379/1?family=6', socket: { port: 7000 } }, 'socket.port'],
+    [{ uri: 'redis-cluster://a', port: 7000 }, 'port'],
     [{ connection: { uri: connection, prot: 7000 } }, 'connection.prot'],
     [{ connection: { uri: connection, 'host:hunter2': null } }, 'connection.host'],
     [{ connection: 'redis://a:7000', options: { port: 7000 } }, 'options.port'],
@@ -100,6 +102,9 @@ describe('A setting that nothing reads', () => {
     [{ connections: [client], 'connections.0.db': 2 }, 'connections.0.db'],
     [{ connection, 'db:2': null }, 'db'],
     [{ connection, options: { port: 7000 } }, 'options.port'],
+    [{ connection: { uri: connection, port: 7000 } }, 'connection.port'],
+    [{ url: 'redis://[::1]', host: '::1', port: 7000 }, 'port'],
+    [{ url: 'rediss://a', socket: { host: 'A', port: 7000 } }, 'socket.port'],
     [{ connection, options: { keyPrefix: 'app:' } }, 'options.keyPrefix'],
     [{ connection: client, prefix: 'app:' }, 'prefix'],
     [{ connection, options: { key_prefix: { billing: null } } }, 'options.key_prefix'],
@@ -110,6 +115,15 @@ describe('A setting that nothing reads', () => {
       const { details, message } = await configErrorOf(() => parseConfig(settings));
       expect(details.get('key')).to.equal(key);
       expectWording(message, titleOf(settings)).to.include(key).and.not.include('hunter2');
+    });
+  }
+});
+
+describe('A port beside a URI without one', () => {
+  for (const settings of [{ port: 6379 }, { host: 'localhost', port: 7000 }, { ip: '::1', port: 7000 }]) {
+    it(`is accepted as the default, or as a fallback with another host, in ${titleOf(settings)}`, () => {
+      const [{ endpoint } = {}] = parseConfig({ url: 'redis://a', ...settings }).connections;
+      expect(endpoint?.target).to.include({ host: 'a', port: 6379 });
     });
   }
 });
