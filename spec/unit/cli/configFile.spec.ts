@@ -121,6 +121,11 @@ describe('A file for --config', () => {
     });
   }
 
+  it('may repeat the address and the database in use', () => {
+    const settings = { url: 'redis://a', database: 0, socket: { host: 'a', port: 6379 } };
+    expect(readFile(JSON.stringify(settings))).to.eql(settings);
+  });
+
   it('may have a harmless setting that is ignored', () => {
     expect(readFile('host: a\nidle_timeout: 5\n')).to.eql({ host: 'a', idle_timeout: 5 });
     expect(readFile('host: a\nmax_connections: 5\n')).to.eql({ host: 'a', max_connections: 5 });

@@ -354,7 +354,7 @@ describe('A connection setting beside a client', () => {
 
   it('is tolerated if it asks for what the client does under another name', () => {
     const own = clientWith({ tls, db: 2 });
-    for (const settings of [{ tls: true }, { protocol: 'rediss' }, { database: 2 }, { url: 'rediss://a/2' }])
+    for (const settings of [{ tls: true }, { protocol: 'rediss' }, { url: 'rediss://a/2' }])
       expect(parseConfig(own, settings).warnings).to.have.length(1);
   });
 

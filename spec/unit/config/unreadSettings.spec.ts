@@ -21,7 +21,10 @@ describe('A setting that nothing reads', () => {
     [{ connection, restUrl: 'https://b' }, 'restUrl'],
     [{ connection, redis: { ttl: 1, db: 2, max: 1 } }, 'redis'],
     [{ connection, db: 0 }, 'db'],
-    [{ connection, db: 1 }, 'db'],
+    [{ connections: 'redis://a,redis://b', host: 'a' }, 'host'],
+    [{ url: connection, database: 0 }, 'database'],
+    [{ url: connection, socket: { host: 'b' } }, 'socket.host'],
+    [{ database: 0 }, 'database'],
     [{ connection, database: 'orders' }, 'database'],
     [{ connection, db: { host: 'pg' } }, 'db.host'],
     [{ connection: 'redis://a:7000', options: { port: 6379 } }, 'options.port'],
@@ -31,7 +34,7 @@ describe('A setting that nothing reads', () => {
     [{ uri: 'redis-cluster://a', port: 7000 }, 'port'],
     [{ connection: { uri: connection, prot: 7000 } }, 'connection.prot'],
     [{ connection: { uri: connection, 'host:hunter2': null } }, 'connection.host'],
-    [{ connection: 'redis://a:7000', options: { port: 7000 } }, 'options.port'],
+    [{ connection: 'redis://a:7000', http: { port: 7000 } }, 'http'],
     [{ connection: client, host: 'b' }, 'host'],
     [{ connection: 'redis-cluster://a', nodes: 'b' }, 'nodes'],
     [{ connection: { discovery_key: 'k' }, db: 2 }, 'db'],
@@ -41,6 +44,22 @@ describe('A setting that nothing reads', () => {
       const [warning = '', ...others] = parseConfig(settings).warnings;
       expect([warning.split(' ')[0], others]).to.deep.equal([key, []]);
       expect(warning).not.to.include('hunter2');
+    });
+  }
+
+  const repeating: readonly Settings[] = [
+    { connection: { host: 'a', database: 0 } },
+    { connection: 'redis-cluster://a', db: 0 },
+    { connection, host: 'a', port: 6379, db: 1 },
+    { connection, url: connection, hostname: 'A', options: { db_num: 1 } },
+    { url: connection, database: 1, socket: { host: 'a', port: '6379' } },
+    { url: 'redis://[::1]', ip: '[::1]' },
+    { connections: 'redis://a:7000,redis://b:7000', port: 7000 },
+    { connection: client, database: 1 },
+  ];
+  for (const settings of repeating) {
+    it(`causes no warning because it names the place in use in ${titleOf(settings)}`, () => {
+      expect(parseConfig(settings).warnings).to.eql([]);
     });
   }
 

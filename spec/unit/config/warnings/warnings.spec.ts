@@ -77,13 +77,13 @@ describe('The warnings about a configuration', () => {
       ['credential.access_key'],
     ],
     [
-      'an address at the top level that repeats that of the connection',
-      { host: 'a', port: 1, connection: { host: 'a', port: 1 } },
+      'an address at the top level that differs from that of the connection',
+      { host: 'b', port: 2, connection: { host: 'a', port: 1 } },
       ['host', 'port'],
     ],
     [
-      'a database at the top level that repeats that of the connections',
-      { db: 3, connections: ['redis://a/3', 'redis://b/3'] },
+      'a database at the top level that differs from that of the connections',
+      { db: 0, connections: ['redis://a/3', 'redis://b/3'] },
       ['db'],
     ],
     [
@@ -173,6 +173,6 @@ describe('The warnings about a configuration', () => {
 
   it('do not become errors if the misspelt setting has its default value', () => {
     const options = { keyPrefix: '', Quorum: 'majority', restartGuard: 60_000 };
-    expect(parseConfig({ host: 'a', Port: 6379, database: 0, options }).warnings).to.have.length(4);
+    expect(parseConfig({ uri: 'redis://a:1/2', Port: 6379, database: 0, options }).warnings).to.have.length(4);
   });
 });
