@@ -10,6 +10,9 @@ const NON_BREAKING_SPACE = 'has a non-breaking space. Replace it with an ordinar
 const JSON_COMMENT =
   'has a comment with // or /*, which YAML and JSON do not allow. Remove it, or put quotes around the value';
 export const STOP_IF_MOVED = 'If that changes a prefix or an address for the service, stop all processes first';
+export const HAS_ELSE =
+  'has {{else}}, which a container takes for a variable, so that it keeps both alternatives or neither. ' +
+  `Use {{#unless NAME}}. ${STOP_IF_MOVED}`;
 export const NEEDS_QUOTES = `needs quotes, because YAML reads a different value without them. ${STOP_IF_MOVED}`;
 
 const SYNTAX_ADVICE: Partial<Record<ErrorCode, string>> = {
@@ -28,6 +31,7 @@ const SYNTAX_ADVICE: Partial<Record<ErrorCode, string>> = {
 /** Causes that show in the line itself, while the parser blames whatever follows them. */
 const LINE_PROBLEMS: readonly (readonly [RegExp, string])[] = [
   [/[\u00a0\u2007\u202f]/, NON_BREAKING_SPACE],
+  [/\ufdd0\s*else\s*\ufdd1/, HAS_ELSE],
   [/^```/, 'has ```, which belongs to Markdown. Remove those lines'],
   [/(?:^|\s)\/[/*]/, JSON_COMMENT],
   [/^(?:export +)?\w+=/, 'has NAME=value, like an env file. Export REDLOCK_CONNECTIONS and omit --config'],
@@ -45,7 +49,7 @@ export function syntaxProblem(code: ErrorCode, line: string, isJson: boolean): s
 export function textProblem({ source = '', type }: Scalar, setting: string, isInFlow: boolean): string | undefined {
   const isPrefix = setting.endsWith('key_prefix');
   if (source.includes('\ufffd')) return 'is not valid UTF-8. Save the file with the UTF-8 encoding';
-  if (source.includes('{{')) return 'has a tag other than {{NAME}} and {{{NAME}}}. Use one of those, or the value';
+  if (source.includes('{{')) return 'has a tag that a container does not know. Write "{{{NAME}}}", or the value';
   // `$NAME` without braces counts only in a key prefix, because a password may contain it.
   if (/\$\{\w[^{}]*\}/.test(source) || (isPrefix && /\$\w/.test(source)))
     return 'has a variable with $, which the command does not fill in. Write "{{{NAME}}}", or the value';

@@ -65,6 +65,21 @@ describe('The redlock command, given awkward input,', function () {
     expect(await runWith()).to.include({ code: 64, output: '' });
   });
 
+  it("takes the default of a container's file only if the variable is not set", async () => {
+    const service = await locks.open({ connections: addressesOf(masters), options: { key_prefix: 'dev-' } });
+    await service.acquireLock(null, 'job', LONG);
+    const file = write(
+      '- descriptor: pip-services:lock:redlock:default:1.0\n  connections: {{REDLOCK_CONNECTIONS}}\n' +
+        '  options:\n    key_prefix: {{LOCK_STAGE}}{{#unless LOCK_STAGE}}dev{{/unless}}-\n',
+    );
+    const args = ['run', 'job', '--timeout', '0', '--config', file, '--', 'echo', 'done'];
+    const runWith = (...env: readonly string[]): Promise<Ended> =>
+      start(args, undefined, ['env', ...env, ...REDLOCK]).ended;
+
+    expect(await runWith()).to.include({ code: 75, output: '' });
+    expect(await runWith('LOCK_STAGE=live')).to.include({ code: 0, output: 'done\n' });
+  });
+
   it('escapes control characters in the names of waiters', async () => {
     const [holder, waiting] = await Promise.all(
       ['web-1', 'web-2'].map((owner) => locks.open({ connections: addressesOf(masters), options: { owner } })),

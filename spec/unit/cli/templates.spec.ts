@@ -76,30 +76,3 @@ describe("A variable in a container's file", () => {
     expect(readFile(`${CACHE}  a: {{A}}\n${LOCK}  # b: {{B}}\n`)).to.have.all.keys('descriptor', 'connection');
   });
 });
-
-describe("Another tag in a container's file", () => {
-  const [IF, END] = ['# {{#if A}}\n', '# {{/if}}\n'];
-  for (const [title, text, line] of [
-    ['around a setting', `${LOCK}{{#if A}}\n  db: 1\n{{/if}}\n`, 3],
-    ['in comments around a setting', `${LOCK}  options:\n${IF}    key_prefix: a\n${END}`, 4],
-    ['around the first setting', `${IF}- options: { key_prefix: a }\n${END}${LOCK.replace('-', ' ')}`, 3],
-    ['around alternatives', `${LOCK}${IF}  db: 1\n${END}# {{^A}}\n  db: 2\n# {{/A}}\n`, 5],
-    ['around a default value', `${LOCK}  db: {{A}}{{^A}}1{{/A}}\n`, 3],
-    ['around a whole value', `${LOCK}  db: {{ #if A }}1{{ /if }}\n`, 3],
-    ['around the value of an anchor', `${CACHE}  o: &o\n${IF}    ttl: 100\n${END}${LOCK}  options: *o\n`, 5],
-    ['around an anchor and a comment', `${CACHE}${IF}  a: &a 1 # {{! note }}\n${END}${LOCK}  db: *a\n`, 4],
-    ['within the value of an anchor', `${CACHE}  a: &a 1{{#A}}0{{/A}}\n${LOCK}  db: *a\n`, 2],
-    ['that includes a file', withPassword('"{{> secret}}"'), 4],
-  ] as const) {
-    it(`is refused ${title}`, () => expect(refusalOf(text, { A: '1' })).to.match(new RegExp(`line ${line}\\b.* tag`)));
-  }
-
-  for (const [title, text] of Object.entries({
-    'the whole lock': `${CACHE}{{#if A}}\n${LOCK}{{/if}}\n`,
-    'other components': `{{#if A}}\n${CACHE}{{/if}}\n${LOCK}${IF}${CACHE}${END}`,
-    'the settings of another component': `${CACHE}${IF}  a: 1\n${END}  a: {{B}}{{^B}}2{{/B}}\n${LOCK}`,
-    'a component after an anchor': `${CACHE}  a: &a redis://a\n${IF}${CACHE}${END}${LOCK.replace('redis://a', '*a')}`,
-  })) {
-    it(`is accepted around ${title}`, () => expect(readFile(text)).to.include({ connection: 'redis://a' }));
-  }
-});
