@@ -129,5 +129,6 @@ describe('A file for --config', () => {
   it('may have a harmless setting that is ignored', () => {
     expect(readFile('host: a\nidle_timeout: 5\n')).to.eql({ host: 'a', idle_timeout: 5 });
     expect(readFile('host: a\nmax_connections: 5\n')).to.eql({ host: 'a', max_connections: 5 });
+    expect(readFile('connection: redis://a\nport: 3000\n')).to.include({ port: 3000 });
   });
 });
