@@ -2,7 +2,7 @@
  * Detects an application that creates a `RedisLock` for each request, or on each hot reload, and never closes it. Each
  * instance has its own connections, so the server would eventually refuse all of its clients.
  */
-import type { ConnectionConfig } from '../../config/ConnectionConfig';
+import type { ConnectionConfig } from '../../config/settings/ConnectionConfig';
 import type { MasterSet } from '../../quorum/MasterSet';
 import { haveSameServers } from '../../quorum/sameServers';
 

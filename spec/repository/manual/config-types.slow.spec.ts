@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { expect } from 'chai';
 import ts from 'typescript';
-import { CONNECTION_KEYS } from '../../../lib/config/ConnectionConfig';
+import { CONNECTION_KEYS } from '../../../lib/config/settings/ConnectionConfig';
 import { OPTION_KEYS } from '../../../lib/config/LockOptions';
-import { CREDENTIAL_KEYS } from '../../../lib/config/credentials';
+import { CREDENTIAL_KEYS } from '../../../lib/config/settings/credentials';
 import { Programs } from './programs';
 import { ROOT, type Block } from '../../support/pages';
 
