@@ -5,7 +5,7 @@
  * unread and causes a warning, so that a configuration that works for the client is not refused.
  */
 import { X509Certificate } from 'node:crypto';
-import type { UnreadFunctions } from '../clients/clientOptions';
+import type { UnreadFunctions } from '../../input/unreadFunctions';
 import type { ConnectionConfig } from '../ConnectionConfig';
 import { parseHost } from '../uri/redisUri';
 import type { Section } from '../../Section';
