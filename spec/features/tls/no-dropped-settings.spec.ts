@@ -64,11 +64,12 @@ describe('A TLS setting', () => {
         { url, socket: { ca: readFileSync(ca), ...policy } },
       ];
 
+      const overridden = { url, tls: { ca, [name]: met }, socket: { [name]: unmet } };
+      expect(await lockWith(overridden)).to.have.length(1);
       for (const config of forms({ [name]: met })) expect(await lockWith(config)).to.eql([]);
-      for (const config of forms({ [name]: unmet })) {
-        const refused = locks.open({ ...config, options: { connect_timeout: 1_000 } }, collectWarnings([]));
-        expect(String(await rejectionOf(refused))).to.match(/protocol.version|handshake.failure/i);
-      }
+      const attempts = forms({ [name]: unmet }).map((config) => locks.open({ ...config }, collectWarnings([])));
+      for (const error of await Promise.all(attempts.map((attempt) => rejectionOf(attempt))))
+        expect(String(error)).to.match(/protocol.version|handshake.failure/i);
     });
 
     it(`is refused if it is an invalid ${name}`, async () => {

@@ -23,6 +23,7 @@ describe('A misplaced TLS setting', () => {
     ['beside a key for discovery', { discovery_key: 'k', ca }, 'ca'],
     ['as an authority that TLS would not use', { url, ca }, 'ca'],
     ['as a revocation list that TLS would not use', { connection: url, crl: 'c', tls: false }, 'crl'],
+    ['as a loose context', { url, secureContext: createSecureContext() }, 'secureContext'],
     ['as a loose pfx', { host: 'a', pfx: 'hunter2' }, 'pfx'],
     ['as a pfx', { url, tls: { pfx: [{ buf: 'hunter2' }] } }, 'tls.pfx'],
     ['as a shared context', { connection: url, ssl: { secureContext: createSecureContext() } }, 'ssl.secureContext'],
@@ -59,6 +60,7 @@ describe('A misplaced TLS setting', () => {
     },
     'socket serves both schemes of a URL': { url: 'redis://a', socket: { rejectUnauthorized: false } },
     'the connection is encrypted and trusts no more without it': { url, cert: 'c', servername: 'a', pfx: 'p' },
+    'socket has the authority of an encrypted connection': { uri: url, socket: { ca } },
     'the connection has its own authority': { url, ca, tls: { ca } },
     'the connection is a Unix socket': { uri: 'unix:///a', ca },
     'the master is in memory': { uri: 'memory://a', ca },
@@ -67,6 +69,15 @@ describe('A misplaced TLS setting', () => {
   for (const [title, config] of Object.entries(accepted)) {
     it(`is accepted if ${title}`, () => expect(parseConfig(config).connections).to.have.length(1));
   }
+
+  it('is accepted in a stored credential if it is blank, or if a client uses no network', async () => {
+    const client = new Redis({ path: '/a', lazyConnect: true });
+    for (const config of [
+      { url, credential: stored({ tls: { ca: '' } }) },
+      { connection: client, credential: stored({ ssl: true }) },
+    ])
+      expect(await resolveMasters(null, parseConfig(config), null)).to.have.length(1);
+  });
 
   it('is accepted in a stored credential if only another connection lacks TLS', async () => {
     const config = { connections: [url, 'redis://b'], credentials: [stored({ ssl: true }), stored({})] };
