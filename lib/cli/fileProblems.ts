@@ -9,6 +9,7 @@ const CHECK_BRACKETS = 'Check for a missing comma, bracket or closing quote';
 const NON_BREAKING_SPACE = 'has a non-breaking space. Replace it with an ordinary space';
 const JSON_COMMENT =
   'has a comment with // or /*, which YAML and JSON do not allow. Remove it, or put quotes around the value';
+export const TOO_LARGE = 'is too large for a configuration. Check that it is the right file';
 export const STOP_IF_MOVED = 'If that changes a prefix or an address for the service, stop all processes first';
 export const HAS_ELSE =
   'has {{else}}, which a container takes for a variable, so that it keeps both alternatives or neither. ' +

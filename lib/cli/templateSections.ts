@@ -2,6 +2,7 @@
  * Evaluates the sections of a Pip.Services container file, such as `{{#if NAME}}`, as a container does before it parses
  * the file. The variables are only masked here, and `templates.ts` fills them in after parsing.
  */
+import { TOO_LARGE } from './fileProblems';
 import { maskVariable, spellingsOf } from './templates';
 
 /** Each variable is parsed on its own. */
@@ -62,8 +63,7 @@ export function evaluateSections(template: string, env: NodeJS.ProcessEnv, refus
 }
 
 function parseTemplate(template: string, refuse: Refuse): readonly Part[] {
-  if (template.split('{{', MAX_TAGS + 1).length > MAX_TAGS)
-    throw refuse('has too many tags for a configuration. Check that it is the right file');
+  if (template.split('{{', MAX_TAGS + 1).length > MAX_TAGS) throw refuse(TOO_LARGE);
   const open: { readonly tag: Tag & { kind: 'begin' }; readonly start: number; readonly siblings: Part[] }[] = [];
   let parts: Part[] = [];
   let end = 0;

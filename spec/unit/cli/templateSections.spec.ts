@@ -92,7 +92,7 @@ describe("A section in a container's file", () => {
   }
 
   for (const [title, file, cause] of [
-    ['too many tags', '{{#A}}'.repeat(170_000), /too many tags/],
+    ['too many tags', '{{#A}}'.repeat(170_000), /too large/],
     ['deeply nested tags', `${LOCK}${'{{#A}}'.repeat(900)}${'{{/A}}'.repeat(900)}`, /nested too deeply/],
     ['a huge tag', `${LOCK}{{#${' '.repeat(1_000_000)}if ${' '.repeat(10_000)}!}}`, /does not know/],
     ['a huge tag without an end', `{{${' '.repeat(1_000_000)}`, /not valid YAML/],
