@@ -1,7 +1,7 @@
 import type { LockConfig } from '../../lib/config/LockConfig';
 import type { MasterEndpoint } from '../../lib/config/MasterEndpoint';
 import { resolveMasters as resolve } from '../../lib/config/resolveMasters';
-import type { Warn } from '../../lib/config/warnings/reloadWarnings';
+import type { Warn } from '../../lib/config/settings/reloadWarnings';
 import type { ContextLike } from '../../lib/contract/Context';
 import type { IReferences } from '../../lib/contract/References';
 

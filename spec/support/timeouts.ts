@@ -2,7 +2,7 @@
  * The timeouts of the specs. With the library's defaults, a server or a test process that stalls on a busy machine makes
  * a healthy master look unresponsive. A timeout may therefore expire only in a spec that is about it, and names it.
  */
-import { toSettings } from '../../lib/config/configArguments';
+import { toSettings } from '../../lib/config/input/configArguments';
 import { ConfigParams, type ConfigSource } from '../../lib/contract/ConfigParams';
 
 /** Timeouts that no stall reaches. `useLocks` supplies them, so only instances that are created otherwise name them. */
