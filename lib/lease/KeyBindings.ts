@@ -55,7 +55,6 @@ export class KeyBindings {
 
   /** Lets {@link claim} find the lease. It replaces an earlier lease with the same key. */
   bind(key: string, lease: Lease, caller: Caller): void {
-    this.#recordOverrun(key);
     this.#byKey.set(key, { lease, caller, mayHaveReleased: false });
   }
 
@@ -67,8 +66,9 @@ export class KeyBindings {
   /** Forgets a lease that has ended. If it is still bound, its holder has not called `releaseLock` yet. */
   onLeaseEnded(lease: Lease): void {
     for (const key of lease.keys) {
-      if (this.leaseOf(key) !== lease) continue;
-      this.#recordOverrun(key);
+      const binding = this.#byKey.get(key);
+      if (binding?.lease !== lease) continue;
+      if (!binding.mayHaveReleased) this.#recordOverrun(key, binding.caller);
       this.#byKey.delete(key);
     }
   }
@@ -94,14 +94,13 @@ export class KeyBindings {
     return { kind: 'own', lease };
   }
 
-  #recordOverrun(key: string): void {
-    const binding = this.#byKey.get(key);
-    if (binding === undefined || binding.mayHaveReleased) return;
+  /** If nobody waits when a lock ends, the key is not busy enough for a chain, and its lock may be a throttle. */
+  #recordOverrun(key: string, caller: Caller): void {
     const queue = this.queueOf(key);
-    if (queue === null) return;
+    if (queue === null || queue.first === null) return;
     const earlier = this.#overruns.get(queue);
-    const earlierCount = earlier !== undefined && lookAlike(binding.caller, earlier.caller) ? earlier.count : 0;
-    this.#overruns.set(queue, { caller: binding.caller, count: earlierCount + 1 });
+    const earlierCount = earlier !== undefined && lookAlike(caller, earlier.caller) ? earlier.count : 0;
+    this.#overruns.set(queue, { caller, count: earlierCount + 1 });
   }
 
   /** Whether this release could be the late one of an overrun, which then no longer counts. */

@@ -90,6 +90,16 @@ describe('releaseLock after a holder has overrun its TTL', () => {
     expect(lock.getStatus().held).to.equal(0);
   });
 
+  it('does not count a lock that has expired while nobody was waiting', async () => {
+    await masters.run(abandon(null));
+    await masters.run(lock.acquireLock(null, 'key', TTL_MS, 100).catch(() => {}));
+    await masters.advance(SHORT_TTL_MS);
+    await masters.run(abandon(null));
+    await masters.advance(2 * SHORT_TTL_MS);
+
+    expect((await serve([null, null, null])).tookMs).to.be.below(SHORT_TTL_MS);
+  });
+
   it('forgets an overrun once no call holds or wants the key', async () => {
     void Promise.all([abandon(null), abandon(null)]);
     await serve([null]);
