@@ -80,3 +80,16 @@ for (const [title, hold] of Object.entries(OUTER_CALLS)) {
     });
   });
 }
+
+describe('A reentrant call that reaches its holder through a timer', () => {
+  const open = useLocks().opener(useMasters(1));
+
+  it('re-enters the lock although a mutex without reentrant has re-entered it in between', async () => {
+    const lock = await open();
+    const [reentrant, plain] = [lock.mutex('key', { reentrant: true, timeout: 1_000 }), lock.mutex('key')];
+    const throughTimer = (): Promise<string> =>
+      new Promise((resolve, reject) => setTimeout(() => void reentrant.withLock(done).then(resolve, reject)));
+
+    expect(await reentrant.withLock((within) => plain.withLock(throughTimer, { within }))).to.equal('done');
+  });
+});
