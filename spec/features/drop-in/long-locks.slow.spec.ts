@@ -5,6 +5,7 @@ import { useServers } from '../../support/admission';
 import { existsOnAll, existsOnNone, GENEROUS_TIMEOUTS, LONG, valuesOn } from '../../support/locks';
 import { sleep } from '../../support/sleep';
 import { until } from '../../support/until';
+import { rejectionOf } from '../../support/waiting';
 
 const GUARD_MS = 3_000;
 
@@ -58,5 +59,7 @@ describe('A lock of the Redlock class that outlasts the restart guard', () => {
       await outlastHeartbeats();
 
       expect(await valuesOn(servers, 'key')).to.deep.equal([lock.value, null, null]);
+      await rejectionOf(lock.release());
+      expect(warnings.join(), 'the report of the loss').to.include('already gone at its release');
     }));
 });
