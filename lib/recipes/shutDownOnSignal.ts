@@ -2,7 +2,7 @@
 import type { Server } from 'node:http';
 import { isOfThisVersion } from '../api/addOns';
 import type { Lock } from '../api/Lock';
-import { describeValue, isDuration, isPresent } from '../contract/argumentChecks';
+import { describeValue, isDuration, isPresent, roundWait } from '../contract/argumentChecks';
 import type { CancelSignal } from '../contract/CancelSignal';
 import { OTHER_VERSION, sharedValue } from '../contract/copies';
 import { badOptionError } from '../contract/errors';
@@ -67,7 +67,7 @@ export function shutDownOnSignal(lock: Lock, options: ShutdownOptions | null = n
   // A process exits only once, so all calls and all copies of the package share one shutdown.
   const shutdown = sharedValue('shutdown', () => new Shutdown());
   shutdown.addLock(lock);
-  if (isPresent(deadline)) shutdown.deadlineMs = deadline;
+  if (isPresent(deadline)) shutdown.deadlineMs = roundWait(deadline);
   if (isPresent(stop)) shutdown.hasStopOption = true;
   if (isPresent(cleanUp)) shutdown.addCleanUp(cleanUp);
   for (const [index, entry] of (stop ?? []).entries()) {
@@ -96,8 +96,8 @@ function checkShutdownOptions(options: ShutdownOptions): void {
   if (isPresent(stop)) checkStop(stop);
   if (isPresent(cleanUp) && typeof cleanUp !== 'function')
     throw badValueError('cleanUp', 'a function, such as () => pool.end()', cleanUp);
-  if (isPresent(deadline) && !isDuration(deadline, 1))
-    throw badValueError('deadline', `a whole number of ms from 1 to ${MAX_TIMER_MS}`, deadline);
+  if (isPresent(deadline) && !isDuration(roundWait(deadline), 1))
+    throw badValueError('deadline', `a number of ms from 1 to ${MAX_TIMER_MS}`, deadline);
 }
 
 function checkStop(stop: unknown): void {

@@ -58,14 +58,13 @@ function limitsWait(argument: unknown): boolean {
   return values.some((value) => isPresent(value) && !isSignalName(value));
 }
 
-/** The names under which callers try to limit `open` or `close`, without separators. */
-const LIMIT_NAMES = [
-  /^(connect|connection|open|close|drain|shutdown|wait)?timeout(ms)?$/i,
-  /^(drain|grace|graceful|wait|maxwait)(for|period|time)?(ms)?$/i,
-  /^(abort)?signal$/i,
-];
+const LIMIT_WORD = 'drain|drian|timeout|signal|wait|grace|graceful';
+const QUALIFIER =
+  'abort|max|connect|connection|open|close|shutdown|for|in|period|time|ms|milli|millisecond|sec|second|s';
 
-/** Only a whole name counts, because contexts have fields such as `callbackWaitsForEmptyEventLoop` and `brand`. */
-const isAboutWaiting = (name: string): boolean => LIMIT_NAMES.some((limit) => limit.test(name.replace(/[_-]/g, '')));
+/** The whole name counts, because contexts have fields such as `callbackWaitsForEmptyEventLoop` and `brand`. */
+const LIMIT_NAME = new RegExp(`^(${QUALIFIER}){0,2}(${LIMIT_WORD})(${LIMIT_WORD}|${QUALIFIER}){0,5}$`, 'i');
+
+const isAboutWaiting = (name: string): boolean => LIMIT_NAME.test(name.replace(/[_-]/g, ''));
 
 const isSignalName = (value: unknown): boolean => typeof value === 'string' && /^SIG[A-Z0-9]+$/.test(value);

@@ -65,7 +65,8 @@ describe('An argument that a call cannot use', () => {
     });
   }
 
-  for (const argument of [5000, signal, { timeout: 5000 }, { drainMs: '5000' }, { grace_period: 5000 }]) {
+  const limitNames = ['timeout', 'drian', 'grace_period_seconds', 'gracefulShutdownTimeout', 'maxWaitMillis'];
+  for (const argument of [5000, signal, { drainMs: '5000' }, ...limitNames.map((name) => ({ [name]: 5000 }))]) {
     it(`is refused by close, which closes but frees no lock: ${inspect(argument, { depth: 0 })}`, async () => {
       const lock = await open();
       await lock.mutex('key').acquire();

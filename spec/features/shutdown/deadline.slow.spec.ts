@@ -17,7 +17,7 @@ describe('The message at the deadline of a shutdown', function () {
       const take = (keys, from = lock) => from.mutex(keys, { timeout: Infinity }).acquire();
       const keysOf = (batch, length = 1) => Array.from({ length }, (_, row) => batch + '/' + row);
       ${code}
-      shutDownOnSignal(lock, { stop: [() => new Promise(() => {})], deadline: 25 });
+      shutDownOnSignal(lock, { stop: [() => new Promise(() => {})], deadline: 24.5 });
       shutDownOnSignal(second);
       process.kill(process.pid);`)();
 

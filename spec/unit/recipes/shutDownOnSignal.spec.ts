@@ -37,8 +37,8 @@ describe('shutDownOnSignal', () => {
     ['an HTTP/2 server', [lock, { stop: [createHttp2Server()] }], /HTTP\/2 server, in a function/],
     ['a wrapper of a server', [lock, { stop: [{ closeAllConnections() {} }] }], /^stop\[0\] /],
     ['a promise as cleanUp', [lock, { cleanUp: Promise.resolve() }], /cleanUp .* must be a function/],
-    ...[0, 1.5, NaN, Infinity, 2 ** 31, '8000'].map(
-      (deadline) => [`the deadline ${deadline}`, [lock, { deadline }], /deadline .* whole number of ms/] as const,
+    ...[0, -0.5, NaN, Infinity, 2 ** 31, '8000'].map(
+      (deadline) => [`the deadline ${deadline}`, [lock, { deadline }], /deadline .* a number of ms/] as const,
     ),
   ];
 
