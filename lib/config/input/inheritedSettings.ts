@@ -11,7 +11,9 @@ const ANYWHERE = ['tls', 'ssl', ...TLS_FILE_KEYS, 'key_prefix', 'keyPrefix'];
 const OBSERVERS = ['logger', 'counters'];
 const SECTIONS = ['connections', 'connection', 'credentials', 'credential', 'options'];
 const SHARED = [...SECTIONS, ...OBSERVERS, ...ANYWHERE, ...AUTH_KEYS, ...KNOWN_OPTIONS.map((key) => `options.${key}`)];
-const CONNECTION = [...CONNECTION_KEYS, ...ANYWHERE, 'database', 'path', 'socket'];
+/** These have no effect beside a host. They are read so that they can be refused. */
+const MISPLACED_TLS = ['ca', 'crl', 'cert', 'servername'];
+const CONNECTION = [...CONNECTION_KEYS, ...ANYWHERE, ...MISPLACED_TLS, 'database', 'path', 'socket'];
 const TLS = [...TLS_KEYS.map((key) => key.replace(/^\w+\./, '')), 'checkServerIdentity', 'secureContext', 'pfx'];
 
 /** The names that each kind of section is asked for. Other getters belong to the application, and are not called. */

@@ -65,8 +65,10 @@ export function rejectStoredTlsForClient(stored: Section, client: InjectedClient
 }
 
 /** A store may describe the secret itself with a key such as `encrypted`, which the user cannot remove. */
-const isStoredRequest = (stored: Section, key: string): boolean =>
-  (isTlsFlag(key) || /tls|ssl|protocol|scheme/i.test(key)) && stored.has(key) && requestsTls(stored, key);
+function isStoredRequest(stored: Section, key: string): boolean {
+  if (key === 'uri' || key === 'url') return /^(?:rediss|valkeys)\b/i.test(stored.text(key) ?? '');
+  return (isTlsFlag(key) || /tls|ssl|protocol|scheme/i.test(key)) && stored.has(key) && requestsTls(stored, key);
+}
 
 function rejectOpaqueSettings(material: Section): void {
   const name = OPAQUE_NAMES.find((candidate) => material.hasValueAtOrBelow(candidate));

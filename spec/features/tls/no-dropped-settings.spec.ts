@@ -111,6 +111,32 @@ describe('A TLS setting', () => {
     expect(parsed.map(({ endpoint }) => endpoint?.tls?.text('ca'))).to.eql([ca, 'own.pem']);
   });
 
+  describe('that limits the version is combined with an authority', () => {
+    const [url, pem, minVersion] = ['rediss://a', readFileSync(ca, 'utf8'), 'TLSv1.3'];
+    for (const [title, config] of Object.entries({
+      'in socket, if it is shared': { connections: [{ url, socket: { ca: pem } }], tls: { minVersion } },
+      "in socket, if it is the connection's own": { url, socket: { ca: pem }, tls: { minVersion } },
+      'of the connection, if it is shared': { connections: [{ url, tls: { ca } }], tls: { minVersion } },
+      'of the credential, if it is shared': {
+        connections: [url],
+        credential: { ssl_ca_file: ca },
+        tls: { minVersion },
+      },
+      "that is shared, if it is the connection's own": { connections: [{ url, tls: { minVersion } }], tls: { ca } },
+      "that is shared with another version, if it is the connection's own": {
+        connections: [{ url, tls: { minVersion } }],
+        tls: { ca, minVersion: 'TLSv1.2' },
+      },
+    })) {
+      it(title, () => {
+        const { connections, warnings } = parseConfig(config);
+        const tls = connections[0]?.tls;
+
+        expect([tls?.has('ca'), tls?.text('minVersion'), warnings]).to.deep.equal([true, minVersion, []]);
+      });
+    }
+  });
+
   it('reaches the masters of discovery if it is shared', async () => {
     const port = await serve('server', ['--tls-auth-clients', 'no']);
     const resolveAll = async (): Promise<readonly object[]> => [{ host, port }];

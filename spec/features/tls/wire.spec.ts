@@ -152,6 +152,17 @@ describe('The password on the wire', () => {
     expect(await outcomeOf({ host, port, credential: () => new Login() })).to.equal('refused');
   });
 
+  it('is not readable if the class of a connection has its authority in a getter', async () => {
+    const connection = Object.assign(Object.create({ ca }) as object, { host, port, password });
+
+    expect(await outcomeOf({ connection })).to.equal('refused');
+  });
+
+  it('is not readable if a stored credential has a URL with TLS', async () => {
+    expect(await withStore({ host, port }, { url: `rediss://${host}` })).to.equal('refused');
+    expect(await withStore({ host, port }, { url: `redis://${host}` })).to.equal('in clear');
+  });
+
   it('is encrypted if a stored credential asks for the TLS that discovery turns on', async () => {
     const credential = (): object => ({ password, ssl: true });
 

@@ -9,26 +9,27 @@ import type { UnreadFunctions } from '../../input/unreadFunctions';
 import type { ConnectionConfig } from '../ConnectionConfig';
 import { parseHost } from '../uri/redisUri';
 import type { Section } from '../../Section';
-import { type IdentityCheck, POLICY_KEYS, withIdentityCheck } from './tls';
+import { type IdentityCheck, isPolicyKey, withIdentityCheck } from './tls';
 
 /**
  * The connection's own TLS settings take precedence, whether they come from `tls`, from the URL or from a shared
- * section. Only `checkServerIdentity` always applies, because it may pin a certificate, and so do the versions and
- * ciphers that the connection does not set.
+ * section. Only `checkServerIdentity` always applies, because it may pin a certificate, and versions and ciphers
+ * are taken one by one.
  */
 export function withSocketTls(connection: ConnectionConfig, functions: UnreadFunctions): ConnectionConfig {
   const { section, endpoint } = connection;
   if (!endpoint?.tls) return connection;
   const socket = section.subsection('socket');
   const own = endpoint.tls;
-  const hasOwnSettings = !own.filter((key) => key !== 'enabled').isBlank;
+  const hasOwnSettings = !own.filter((key) => key !== 'enabled' && !isPolicyKey(key)).isBlank;
   const usable = socket.filter((key) =>
-    POLICY_KEYS.includes(key)
+    isPolicyKey(key)
       ? socket.has(key) && !own.has(key)
       : section.has('url') && !hasOwnSettings && isUsable(socket, key),
   );
   const check = functions.get(socket.fullKey('checkServerIdentity')) as IdentityCheck | undefined;
-  const material = usable.isBlank || hasOwnSettings ? own.overlaidWith(usable) : usable;
+  const material =
+    usable.isBlank || hasOwnSettings ? own.overlaidWith(usable) : usable.overlaidWith(own.filter(isPolicyKey));
   const tls = check === undefined ? material : withIdentityCheck(material, check);
   const applied = [
     ...usable.keys(),

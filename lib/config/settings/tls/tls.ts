@@ -20,6 +20,8 @@ const VERSION_KEYS: readonly string[] = ['minVersion', 'maxVersion'];
 const VERSIONS: readonly string[] = ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'];
 /** The settings that limit what the handshake may agree on. */
 export const POLICY_KEYS: readonly string[] = [...VERSION_KEYS, 'ciphers'];
+/** Such a setting says nothing about whom to trust, so it never replaces the certificates of another section. */
+export const isPolicyKey = (key: string): boolean => POLICY_KEYS.includes(key.replace(/^(?:tls|ssl)\./, ''));
 const SECTION_KEYS: readonly string[] = [
   'ca',
   'crl',

@@ -31,7 +31,7 @@ describe('A misplaced TLS setting', () => {
     ['as a context from a getter', { url, tls: new Context() }, 'tls.secureContext'],
     [
       'as ciphers in a second shared section',
-      { connection: url, options: { tls: { ca } }, tls: { ciphers: 'HIGH' } },
+      { connection: url, options: { tls: { minVersion: 'TLSv1.3' } }, tls: { ciphers: 'HIGH' } },
       'tls.ciphers',
     ],
     ['as a stored flag', { connection: 'redis://a', credential: stored({ ssl: true }) }, 'credential.ssl'],
