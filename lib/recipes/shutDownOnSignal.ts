@@ -44,9 +44,9 @@ export interface ShutdownOptions {
  * its reader, or if a callback is still running at the exit. At the deadline, or at a Ctrl+C more than a second after
  * the first signal, the process prints what it was waiting for, and exits with 1.
  *
- * A script whose lock is still open after step 2 counts as cut off, and exits with 143, or with 130 after SIGINT,
- * unless it has set `process.exitCode`. Every program counts as a script unless it passes `stop`, runs a `campaign`,
- * uses the returned signal, or is part of a `node:cluster`.
+ * A script that has not closed its lock counts as cut off, and exits with 143, or with 130 after SIGINT, unless it has
+ * set `process.exitCode`. Every program counts as a script unless it passes `stop`, runs a `campaign`, uses the
+ * returned signal, or is part of a `node:cluster`.
  *
  * Further calls add to the same shutdown. The latest `cleanUp` runs first, and the latest `deadline` applies.
  *
@@ -67,8 +67,8 @@ export function shutDownOnSignal(lock: Lock, options: ShutdownOptions | null = n
   // A process exits only once, so all calls and all copies of the package share one shutdown.
   const shutdown = sharedValue('shutdown', () => new Shutdown());
   shutdown.addLock(lock);
-  if (isPresent(deadline)) shutdown.deadlineMs = roundWait(deadline);
-  if (isPresent(stop)) shutdown.hasStopOption = true;
+  if (isPresent(deadline)) shutdown.setDeadline(roundWait(deadline));
+  if (isPresent(stop)) shutdown.declareService();
   if (isPresent(cleanUp)) shutdown.addCleanUp(cleanUp);
   for (const [index, entry] of (stop ?? []).entries()) {
     if (typeof entry === 'function') shutdown.addStop(`stop[${index}]`, entry);

@@ -8,11 +8,11 @@ import { settlesWithin } from '../../runtime/sleep';
 import { MAX_TIMER_MS, stallSafeTimer } from '../../runtime/Timer';
 import {
   areInUse,
-  areOpen,
   describeLocksInUse,
   hasWaitingCalls,
   waitUntilUnused,
   watchNewOpenings,
+  watchOpenLocks,
 } from './locksInUse';
 import { flushOutput, tolerateMissingReaders } from './output';
 import { ServerCloser } from './ServerCloser';
@@ -35,10 +35,8 @@ interface Step {
 }
 
 export class Shutdown {
-  /** A change after the signal has no effect. */
-  deadlineMs = DEFAULT_DEADLINE_MS;
-  /** Whether a call has passed `stop`, even an empty one. */
-  hasStopOption = false;
+  #deadlineMs = DEFAULT_DEADLINE_MS;
+  #isDeclaredService = false;
   #state: 'serving' | 'stopping' | 'interruptible' = 'serving';
   /** The deadline on the monotonic clock. */
   #endMs = Infinity;
@@ -59,6 +57,16 @@ export class Shutdown {
     process.on('SIGINT', () =>
       this.#state === 'interruptible' ? this.#giveUp('was interrupted') : this.#begin('SIGINT'),
     );
+  }
+
+  /** It has no effect after the signal. */
+  setDeadline(ms: number): void {
+    this.#deadlineMs = ms;
+  }
+
+  /** Call this if the program has passed `stop`, even an empty one. */
+  declareService(): void {
+    this.#isDeclaredService = true;
   }
 
   addLock(lock: Lock): void {
@@ -87,7 +95,7 @@ export class Shutdown {
     this.#state = 'stopping';
     // If a step blocks the event loop, the copy of the signal must still be read before this timer fires.
     stallSafeTimer(DOUBLED_SIGNAL_MS, () => (this.#state = 'interruptible'));
-    void this.#shutDown(this.deadlineMs, INTERRUPTED_CODES[signal]);
+    void this.#shutDown(this.#deadlineMs, INTERRUPTED_CODES[signal]);
   }
 
   async #shutDown(deadlineMs: number, interruptedCode: number): Promise<void> {
@@ -102,9 +110,10 @@ export class Shutdown {
     hasHadWork ||= this.#hasWork();
     await this.#finishWork(hasHadWork);
     const hasLateWork = areInUse(this.#locks);
-    const wasLeftOpen = areOpen(this.#locks);
+    const isAnyLeftOpen = watchOpenLocks(this.#locks);
     await this.#runTogether([...this.#locks].map((lock) => ({ name: 'the drain', run: () => drain(lock) })));
     await this.#disconnect(hasLateWork);
+    const wasLeftOpen = isAnyLeftOpen();
     for (let step = this.#cleanUps.shift(); step !== undefined; step = this.#cleanUps.shift())
       await this.#runTogether([step]);
     // All work has finished, so a reader that is still behind at the deadline does not make the shutdown a failure.
@@ -113,7 +122,7 @@ export class Shutdown {
     reportUnfinishedCallbacks(this.#countCallbacks());
     // A script that has finished has closed its lock. Any other is cut off here, and with the code 0, its scheduler
     // would take the work for done. A service keeps its lock open, and stopping is its normal end.
-    const isService = this.hasStopOption || this.#stopping.isUsed || wasInCluster;
+    const isService = this.#isDeclaredService || this.#stopping.isUsed || wasInCluster;
     if (wasLeftOpen && !isService) process.exitCode ??= interruptedCode;
     // PM2's agent, or any connection that the application has left open, would keep the process alive.
     process.exit();

@@ -1,5 +1,5 @@
 /** Tells a shutdown which locks the process still holds or awaits. */
-import { isOpening, statusOf, waitForCalls } from '../../api/addOns';
+import { closeCountOf, isLeftOpen, isOpening, statusOf, waitForCalls } from '../../api/addOns';
 import type { Lock } from '../../api/Lock';
 import { quoteKeys } from '../../contract/printable';
 import { nextTurn } from '../../runtime/nextTurn';
@@ -45,9 +45,17 @@ export function areInUse(locks: ReadonlySet<Lock>): boolean {
   return [...locks].map(statusOf).some(({ held, waiters }) => held + waiters > 0);
 }
 
-/** Whether one of the locks is open, or is still connecting. */
-export function areOpen(locks: ReadonlySet<Lock>): boolean {
-  return [...locks].some((lock) => statusOf(lock).isOpen || isOpening(lock));
+/**
+ * Returns a function that tells whether the program has left a lock open. Call this just before the shutdown closes
+ * each lock once. A script whose last holder outlasts that moment makes a further call when it has finished. On a lock
+ * without a holder, such a call only follows the error with which the shutdown has ended the script's wait.
+ */
+export function watchOpenLocks(locks: ReadonlySet<Lock>): () => boolean {
+  const checks = [...locks].filter(isLeftOpen).map((lock) => {
+    const [hasHolder, countAfterDrain] = [statusOf(lock).held > 0, closeCountOf(lock) + 1];
+    return (): boolean => !hasHolder || closeCountOf(lock) <= countAfterDrain;
+  });
+  return () => checks.some((isOpen) => isOpen());
 }
 
 export function hasWaitingCalls(locks: ReadonlySet<Lock>): boolean {

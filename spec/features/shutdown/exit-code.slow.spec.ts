@@ -1,6 +1,7 @@
 /** How a shutdown tells a script that it cuts off from a service. These programs lack the postlude, which passes `stop`. */
 import { expect } from 'chai';
 import { useServices } from '../../repository/manual/Services';
+import { freePort } from '../../support/freePort';
 import { useMasters, useProxies } from '../../support/locks';
 import { PRELUDE } from './programParts';
 
@@ -66,6 +67,36 @@ describe('The exit code after a shutdown', function () {
 
   it('is 130 for a script after SIGINT', async () => {
     expect(await exitCodeOf(CALL, 'SIGINT')).to.equal(130);
+  });
+
+  for (const [code, ending] of [
+    [0, 'await lock.close()'],
+    [143, 'await new Promise(() => {})'],
+  ] as const) {
+    it(`is ${code} for a script whose step outlasts the wait for calls, and is followed by ${ending}`, async () => {
+      const program = `
+        shutDownOnSignal(lock, { deadline: 16_000 });
+        const untilDraining = async () => {
+          while (lock.isOpen()) await new Promise((resolve) => setTimeout(resolve, 20));
+        };
+        await lock.mutex(KEY).withLock(() => (console.log('ready'), untilDraining()));
+        ${ending};`;
+
+      expect(await exitCodeOf(program)).to.equal(code);
+    });
+  }
+
+  it('is 143 for a script between two attempts to connect, although it closes its lock after the error', async () => {
+    const program = `
+      const down = new RedisLock('redis://127.0.0.1:${await freePort()}', { connect_timeout: 100, logger: { warn() {} } });
+      shutDownOnSignal(down);
+      await down.open().catch(() => {});
+      process.on('SIGTERM', async () => {
+        while (await down.mutex(KEY).tryAcquire().catch(({ code }) => code === 'NO_QUORUM'));
+        await down.close();
+      });`;
+
+    expect(await exitCodeOf(program)).to.equal(143);
   });
 
   it('is 143 for a script whose lock is still connecting', async () => {
