@@ -163,6 +163,11 @@ export function notAdmittedError(address: string): MasterError {
   return new MasterError(address, 'unadmitted', 'may have lost data, and is being checked before it votes again');
 }
 
+export function graceError(address: string): MasterError {
+  const message = 'has just been started or promoted, and grants no lock for a second while holders restore theirs';
+  return new MasterError(address, 'recovering', message);
+}
+
 export function timeoutError(address: string, ms: number): MasterError {
   return new MasterError(address, 'timeout', `no answer within ${ms} ms`);
 }
@@ -170,6 +175,11 @@ export function timeoutError(address: string, ms: number): MasterError {
 /** Whether retrying cannot help. */
 export function isPermanent(kind: MasterErrorKind): boolean {
   return !ERROR_KINDS[kind].passes;
+}
+
+/** Whether the server has answered a whole handshake, and cannot be used until an operator changes its settings. */
+export function isRefusedServer(kind: MasterErrorKind | undefined): boolean {
+  return kind === 'evicting' || kind === 'no-permission' || kind === 'unknown-command';
 }
 
 export function handlingOf(kind: MasterErrorKind): Handling {
