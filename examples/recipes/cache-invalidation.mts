@@ -10,7 +10,8 @@ import { Redis } from 'ioredis';
 import { RedisLock, singleFlight } from 'pip-services4-redlock-node';
 
 const redis = new Redis(6381);
-const lock = new RedisLock('redis://127.0.0.1:6381');
+// A cache evicts keys, which the library refuses by default. Here an evicted lock only costs a second computation.
+const lock = new RedisLock('redis://127.0.0.1:6381', { allow_eviction: true });
 const flight = singleFlight(lock);
 
 async function price(id: string, load: () => Promise<string>): Promise<string> {
@@ -25,7 +26,10 @@ async function price(id: string, load: () => Promise<string>): Promise<string> {
   });
 }
 
-/** Call this after the database has committed the change. The version has no TTL, so that it never returns to an earlier one. */
+/**
+ * Call this after the database has committed the change. The version has no TTL, so that it never returns to an earlier
+ * one. An `allkeys-*` policy can still evict it, so give the cache a `volatile-*` policy.
+ */
 async function invalidate(id: string): Promise<void> {
   await redis.incr(`versions/prices/${id}`);
 }

@@ -27,7 +27,8 @@ function loadOncePerProcess(id: string): Promise<string> {
 }
 
 function cacheOf(redis: Redis): (id: string) => Promise<string> {
-  const lock = new RedisLock(redis, { connect_timeout: 1_000, outage_timeout: 1_000 });
+  // A cache evicts keys, which the library refuses by default. Here an evicted lock only costs a second computation.
+  const lock = new RedisLock(redis, { allow_eviction: true, connect_timeout: 1_000, outage_timeout: 1_000 });
   const flight = singleFlight(lock, { ttl: 5_000, timeout: 10_000 });
   return async (id) => {
     const key = `prices/${id}`;

@@ -14,7 +14,8 @@ interface Entry {
 }
 
 const redis = new Redis(6381);
-const lock = new RedisLock('redis://127.0.0.1:6381');
+// A cache evicts keys, which the library refuses by default. Here an evicted lock only costs a second computation.
+const lock = new RedisLock('redis://127.0.0.1:6381', { allow_eviction: true });
 const flight = singleFlight(lock);
 
 let queries = 0;

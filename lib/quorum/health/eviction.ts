@@ -40,9 +40,9 @@ export function checkEviction(
 /** Most hosted services evict by default, so this is the first message that many users see. */
 function describeRefusal(policy: string): string {
   return (
-    `its maxmemory-policy is ${policy}, so it deletes held locks when it is full. Set the policy to noeviction, in ` +
-    "your provider's settings or with CONFIG SET. If the server holds a cache, which would then reject writes, use " +
-    'another server for the locks. To accept second holders and repeated jobs instead, set options.allow_eviction ' +
-    'to true, or REDLOCK_ALLOW_EVICTION=true for the redlock command'
+    `its maxmemory-policy is ${policy}, so it deletes held locks when it is full. If it holds no cache, set the ` +
+    "policy to noeviction, in your provider's settings or with CONFIG SET, and save that in its configuration. " +
+    `${ADVICE_FOR_CACHE}. If second holders and repeated jobs do no harm, as in filling a cache, set ` +
+    'options.allow_eviction to true, or REDLOCK_ALLOW_EVICTION=true for the redlock command'
   );
 }
