@@ -8,7 +8,7 @@
  * The holder may be wrong, because nothing renews such a lock, or only rarely. If an operator has released it by force,
  * it must not come back, or it would block its key, and could cost the next holder its lock. So the holder first asks
  * all masters that it can reach whether the lock has ended. They may all have lost that knowledge, which is why it also
- * asks with its heartbeats.
+ * asks with its heartbeats. It does so on a single master too, to which `Grace` writes back locks of any length.
  */
 import { majority } from '../config/majority';
 import type { Candidate } from '../master/Master';
@@ -16,7 +16,7 @@ import { checkLocks, type LockFate } from '../protocol/checkLocks';
 import type { Incarnation } from '../protocol/guardRecord';
 import { DELETE_ORPHAN } from '../protocol/release';
 import type { AdmissionOwner, OwnLock } from './AdmissionOwner';
-import type { GuardReading } from './guardReading';
+import type { AdmissionContext, GuardReading } from './guardReading';
 import type { GuardStore } from './GuardStore';
 import type { LockCopier } from './LockCopier';
 import { blockingSetSize } from './membership';
@@ -27,6 +27,23 @@ const LOCKS_PER_PAGE = 150;
 /** How many locks each heartbeat checks. A process with more of them checks them in turns. */
 const LOCKS_PER_HEARTBEAT = 10 * LOCKS_PER_PAGE;
 
+/** The same for a single master, whose provider may charge for each command. A check takes two for each lock. */
+const LOCKS_PER_SINGLE_HEARTBEAT = 10;
+
+/** Run markers have turns of their own, or a thousand of them would delay the check of a lease by minutes. */
+const MARKERS_PER_HEARTBEAT = 4;
+
+/** Goes through a changing list of locks, one part at a time. */
+class Turns {
+  #next = 0;
+
+  take(locks: readonly OwnLock[], count: number): readonly OwnLock[] {
+    const first = this.#next < locks.length ? this.#next : 0;
+    this.#next = first + count;
+    return locks.slice(first, this.#next);
+  }
+}
+
 /** How far the write-back to one incarnation has come. */
 interface Progress {
   readonly incarnation: Incarnation;
@@ -36,8 +53,8 @@ interface Progress {
 
 export class LongLocks {
   readonly #progress = new Map<Candidate, Progress>();
-  /** The position of the first lock that the next heartbeat checks. */
-  #nextToCheck = 0;
+  readonly #leaseTurns = new Turns();
+  readonly #markerTurns = new Turns();
   #isVerifying = false;
 
   constructor(
@@ -73,15 +90,19 @@ export class LongLocks {
   }
 
   /** Verifies the leases of long locks that so many of these masters lack that they may be lost. A lost lease ends. */
-  async verify(masters: readonly GuardReading[]): Promise<void> {
+  async verify(masters: readonly AdmissionContext[]): Promise<void> {
     // Verifications have a low priority, and must not pile up while they wait.
     if (this.#isVerifying) return;
     this.#isVerifying = true;
     const { members, guardMs } = this.store.membership;
-    const all = this.owner.locksLongerThan(guardMs);
-    const first = this.#nextToCheck < all.length ? this.#nextToCheck : 0;
-    this.#nextToCheck = first + LOCKS_PER_HEARTBEAT;
-    const locks = all.slice(first, this.#nextToCheck);
+    const isSingle = members.length === 1;
+    const all = this.owner.locksLongerThan(isSingle ? 0 : guardMs);
+    const leased = all.filter(({ isKeptMarker }) => !isKeptMarker);
+    const markers = all.filter(({ isKeptMarker }) => isKeptMarker);
+    const locks = [
+      ...this.#leaseTurns.take(leased, isSingle ? LOCKS_PER_SINGLE_HEARTBEAT : LOCKS_PER_HEARTBEAT),
+      ...this.#markerTurns.take(markers, MARKERS_PER_HEARTBEAT),
+    ];
 
     const lacking = await countMasters(locks, masters, (fate) => fate !== 'held');
     const doubtful = locks.filter(({ token }) => (lacking.get(token) ?? 0) >= blockingSetSize(members.length));
@@ -108,11 +129,11 @@ function deleteAtRelease(candidate: GuardReading, { token, source }: OwnLock): v
 /** For each token, on how many masters the fate of one of its keys matches. A master that fails says nothing more. */
 async function countMasters(
   locks: readonly OwnLock[],
-  masters: readonly GuardReading[],
+  masters: readonly AdmissionContext[],
   matches: (fate: LockFate) => boolean,
 ): Promise<ReadonlyMap<string, number>> {
   const counts = new Map<string, number>();
-  const ask = async ({ runScript }: GuardReading): Promise<void> => {
+  const ask = async ({ runScript }: AdmissionContext): Promise<void> => {
     const counted = new Set<string>();
     for (const page of pagesOf(locks)) {
       const fates = await checkLocks(runScript, page);
@@ -127,6 +148,6 @@ async function countMasters(
   return counts;
 }
 
-function* pagesOf(locks: readonly OwnLock[]): Generator<readonly OwnLock[], void> {
+export function* pagesOf(locks: readonly OwnLock[]): Generator<readonly OwnLock[], void> {
   for (let first = 0; first < locks.length; first += LOCKS_PER_PAGE) yield locks.slice(first, first + LOCKS_PER_PAGE);
 }

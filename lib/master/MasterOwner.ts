@@ -23,6 +23,8 @@ export interface MasterOwner<Master> extends HandshakeOwner {
    * @throws MasterError if the server must not be used
    */
   checkIdentity(master: Master, server: ServerInfo, signal: AbortSignal): void;
+  /** @throws MasterError if the server evicts keys, and the user has not accepted that */
+  checkEviction(master: Master, server: ServerInfo): void;
   /**
    * Resolves when the server may vote. This can take as long as the restart guard.
    *

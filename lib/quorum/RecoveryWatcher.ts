@@ -40,10 +40,16 @@ export class RecoveryWatcher {
    */
   get isInProgress(): boolean {
     const { masters, isRestoring } = this;
+    if (this.isInGrace) return true;
     if (!masters.some(isRestoring) || !this.outage.isActive) return false;
     const willVote = (master: Master): boolean =>
       master.canVote || isRestoring(master) || isStarting(master.state) || master.state.kind === 'recovering';
     return this.wouldFormQuorum(masters.filter(willVote));
+  }
+
+  /** Whether a master is in its grace period. That ends within a second, so even a single attempt waits for it. */
+  get isInGrace(): boolean {
+    return this.masters.some((master) => master.isInGrace);
   }
 
   /** Must be called whenever a master's state changes, or a copy stops. */

@@ -53,10 +53,11 @@ export class VoteCaster {
   acquire({ votes, quorumLock, request, args, script, proposal }: AcquireRound): VoteRequest {
     const { address } = this.master;
     const { round } = quorumLock;
-    // An acquire that was resent after the release would run after it, and leave a lock that nobody owns.
-    const shouldResend = (): boolean => !quorumLock.isReleased;
+    // An acquire that was resent after the release would run after it, and leave a lock that nobody owns. The next
+    // connection may also lead to a server in its grace period.
+    const shouldResend = (): boolean => !quorumLock.isReleased && this.master.whyNoGrants === null;
     return {
-      reply: this.master.run(script, request.keys.length, args, shouldResend),
+      reply: this.master.runAcquire(script, request.keys.length, args, shouldResend),
       onReply: (rawReply) => {
         const reply = decodeAcquire(address, request, rawReply);
         // A master that rejects all writes still refuses a held lock, so only a grant shows that it accepts them.
@@ -66,6 +67,13 @@ export class VoteCaster {
           return this.#abstain(votes, reply.error);
         }
         const isGranted = reply.kind === 'granted';
+        // The reading of the policy that went ahead of this acquire may have found that the server evicts keys.
+        const whyNot = this.master.whyNoGrants;
+        if (isGranted && whyNot !== null) {
+          this.master.orphans.onUnconfirmedAcquire(quorumLock, request.ttlMs);
+          quorumLock.onReply(round, this.index, 'unknown');
+          return this.#abstain(votes, whyNot);
+        }
         if (isGranted && reply.fencingVerdict !== null) proposal?.record(this.index, reply.fencingVerdict);
         quorumLock.onReply(round, this.index, isGranted ? 'held' : 'absent');
         votes.cast(this.index, isGranted ? GRANTED : reply);
@@ -74,8 +82,8 @@ export class VoteCaster {
       onFailure: (error) => {
         if (error.mayHaveRun) this.master.orphans.onUnconfirmedAcquire(quorumLock, request.ttlMs);
         quorumLock.onReply(round, this.index, 'unknown');
-        // 'given-back' means that we chose not to resend, which says nothing about the master's health.
-        if (error.kind !== 'given-back') this.master.recordWrite(error);
+        // If we chose not to resend, or not to send during a grace period, that says nothing about the master's health.
+        if (error.kind !== 'given-back' && error.kind !== 'recovering') this.master.recordWrite(error);
         return this.#abstain(votes, error);
       },
     };
@@ -129,7 +137,7 @@ export class VoteCaster {
       this.master.orphans.onUnconfirmedRelease(quorumLock, { isRejected: error.replyCode !== null });
       return this.#abstain(votes, error);
     };
-    const { address } = this.master;
+    const { address, readyCount } = this.master;
     const keyCount = request.keys.length;
     const onReply = (rawReply: unknown): boolean => {
       const reply = decodeRelease(address, request, rawReply);
@@ -144,7 +152,10 @@ export class VoteCaster {
       // Finding nothing is not a loss if we may have deleted the token ourselves: with a first try whose reply was
       // lost, or as an orphan after a reconnection.
       const wasDeletedEarlier = reply.count === 0 && (mayHaveRunBefore || quorumLock.wasDeletedAsOrphanOn(address));
-      const isReleased = reply.count === keyCount || wasDeletedEarlier;
+      // Nor is it a loss if the release has waited for a server that is in its grace period. Nobody else has got the
+      // lock there, and we have left it out of the write-back ourselves.
+      const wasLeftOut = this.master.isInGrace && this.master.readyCount !== readyCount;
+      const isReleased = reply.count === keyCount || wasDeletedEarlier || wasLeftOut;
       const wasLost = !isReleased && quorumLock.stateOn(this.index) === 'held';
       votes.cast(this.index, isReleased ? GRANTED : wasLost ? GONE : ABSENT);
       return !wasLost;

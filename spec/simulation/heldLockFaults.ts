@@ -14,7 +14,7 @@ export const HELD_LOCK_FAULTS: readonly DeliberateFault[] = [
     settings: { clients: BUSY_KEY_CLIENTS, latencyMs: 5 },
     steps: busyKeySteps({ keys: ['a'] }, 3, 300),
     rewrite: patchLua(
-      'repair.lua',
+      'lib/restoreToken.lua',
       'if not value or isReservation(value) then return true end',
       'do return not value end',
     ),

@@ -3,6 +3,7 @@
  * moves the masters of `REDLOCK_CONNECTIONS` into a file with generous timeouts, and then runs the command with it.
  * It does so wherever it is started, because many specs start it from shell scripts or from the job of another command.
  */
+import './youngServers';
 import { writeFileSync } from 'node:fs';
 
 /** `node_timeout` is half of the default TTL, because a longer one would make every run warn about its TTL. */

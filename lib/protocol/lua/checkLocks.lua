@@ -16,11 +16,8 @@
   docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
 include('revocations')
+include('timestamp')
 include('tokenList')
-
-local function timestampOf(token)
-  return string.sub(token, #token - TIMESTAMP_LENGTH + 1)
-end
 
 -- Returns the key's holders as a list of tokens, which is empty if it is free, or nil if it has other data.
 local function readList(key)

@@ -21,42 +21,16 @@
 ]]
 include('requireAdmission')
 include('revocations')
-include('writeHolders')
+include('restoreToken')
 
-local token, ttlMs = ARGV[1], tonumber(ARGV[2])
-
--- Returns whether the key can take the token. The second result is `others` (see lib/tokenList.lua), unless it is free.
-local function readHolders(key)
-  local others = isReaderToken(token) and othersInIndex(key, { token })
-  if not others then
-    local value = redis.pcall('get', key)
-    if type(value) == 'table' then return false end
-    if not value or isReservation(value) then return true end
-
-    local keyTtlMs = redis.call('pttl', key)
-    local list = isToken(value) and listEntry(value, nowMs() + keyTtlMs) or value
-    -- A key that never expires, or the value of another library, must stay as it is.
-    if keyTtlMs < 0 or not isTokenList(list) then return false end
-    others = othersInList(list, { token })
-    others.areReaders = others.areReaders and isReaderToken(token)
-  end
-  return others.count < MAX_READERS, others
-end
+local token, ttlText = ARGV[1], ARGV[2]
 
 local otherHolders = {}
 for i, key in ipairs(KEYS) do
-  local hasRoom, others = readHolders(key)
+  local hasRoom, others = readHolders(key, token)
   if not hasRoom or isRevoked(key, token) then return 0 end
   otherHolders[i] = others or false
 end
 
-for i, key in ipairs(KEYS) do
-  local others = otherHolders[i]
-  if others then
-    -- The expiry is never brought forward: this may be a delayed repair, whose lock has since been extended.
-    writeHolders(key, others, token, math.max(nowMs() + ttlMs, others.ownExpiryMs or 0))
-  else
-    redis.call('set', key, token, 'PX', ARGV[2])
-  end
-end
+for i, key in ipairs(KEYS) do restoreToken(key, otherHolders[i], token, ttlText) end
 return #KEYS

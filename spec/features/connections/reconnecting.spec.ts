@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import type { RedisLock } from '../../../lib';
 import { DELETE_ORPHAN } from '../../../lib/protocol/release';
-import { PRELOADED_SCRIPTS } from '../../../lib/protocol/scripts';
+import { SINGLE_MASTER_SCRIPTS } from '../../../lib/protocol/scripts';
 import { GENEROUS_TIMEOUTS, LONG, useLocks } from '../../support/locks';
 import { MasterConnection } from '../../support/MasterConnection';
 import { RedisServer } from '../../support/RedisServer';
@@ -86,13 +86,13 @@ describe('A new connection', () => {
         await admin.call('SCRIPT', 'FLUSH');
         await reconnect(lock);
 
-        expect(await admin.call('SCRIPT', 'EXISTS', ...PRELOADED_SCRIPTS.map(({ sha }) => sha))).not.to.include(0);
+        expect(await admin.call('SCRIPT', 'EXISTS', ...SINGLE_MASTER_SCRIPTS.map(({ sha }) => sha))).not.to.include(0);
       });
     });
   }
 
   it('loads only the scripts that the server lacks', async () => {
-    for (const { source } of PRELOADED_SCRIPTS.filter((script) => script !== DELETE_ORPHAN))
+    for (const { source } of SINGLE_MASTER_SCRIPTS.filter((script) => script !== DELETE_ORPHAN))
       await admin.call('SCRIPT', 'LOAD', source);
 
     expect(await bytesOf(open)).to.be.below(HANDSHAKE_BYTES + DELETE_ORPHAN.source.length);

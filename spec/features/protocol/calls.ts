@@ -8,6 +8,7 @@ import { withSubstituteRunId } from '../../../lib/master/substituteRunId';
 import { type AcquireCommand, acquireScript, encodeAcquire } from '../../../lib/protocol/acquire';
 import { encodeExtend, EXTEND, type ExtendRequest } from '../../../lib/protocol/extend';
 import { encodeWriteFencingToken, WRITE_FENCING_TOKEN } from '../../../lib/protocol/fencing';
+import { startGrace, writeBack } from '../../../lib/protocol/grace';
 import { PROBE_WRITES } from '../../../lib/protocol/probeWrites';
 import { type PermitLookup, readKey } from '../../../lib/protocol/readKey';
 import { type LockSource, readLocks } from '../../../lib/protocol/readLocks';
@@ -70,6 +71,14 @@ export function verifyCall(keys: readonly string[], ...request: Required<Paramet
 
 export function checkLocksCall(...locks: Parameters<typeof checkLocks>[1]): ScriptCall {
   return captureCall((run) => checkLocks(run, locks));
+}
+
+export function startGraceCall(...request: LaterParameters<typeof startGrace>): ScriptCall {
+  return captureCall((run) => startGrace(run, ...request));
+}
+
+export function writeBackCall(...locks: Parameters<typeof writeBack>[1]): ScriptCall {
+  return captureCall((run) => writeBack(run, locks));
 }
 
 export function writeFencingTokenCall(

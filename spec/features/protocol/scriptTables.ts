@@ -18,7 +18,9 @@ import { READ_KEY_ROWS } from './tables/readKey';
 import { READ_LOCKS_ROWS } from './tables/readLocks';
 import { RELEASE_ROWS } from './tables/release';
 import { REPAIR_ROWS } from './tables/repair';
+import { START_GRACE_ROWS } from './tables/startGrace';
 import { VERIFY_ROWS } from './tables/verify';
+import { WRITE_BACK_ROWS } from './tables/writeBack';
 import { WRITE_FENCING_TOKEN_ROWS } from './tables/writeFencingToken';
 import { WRITE_GUARD_ROWS } from './tables/writeGuard';
 import { WRITE_PLAIN_KEYS_ROWS } from './tables/writePlainKeys';
@@ -43,6 +45,8 @@ export const TABLES: Readonly<Record<ScriptName, readonly Row[]>> = {
   readKey: READ_KEY_ROWS,
   readGuard: READ_GUARD_ROWS,
   writeGuard: WRITE_GUARD_ROWS,
+  startGrace: START_GRACE_ROWS,
+  writeBack: WRITE_BACK_ROWS,
   assignRunId: ASSIGN_RUN_ID_ROWS,
   checkGuardWrite: CHECK_GUARD_WRITE_ROWS,
   probeWrites: PROBE_WRITES_ROWS,

@@ -29,7 +29,7 @@ describe('A round during which this process stalls', () => {
    */
   function stallIn(script: Script, count = 1, stallMs = ROUND_LIMIT_MS + 50): () => number {
     let sent = 0;
-    for (const method of ['run', 'runWithoutAdmission'] as const) {
+    for (const method of ['run', 'runAcquire', 'runWithoutAdmission'] as const) {
       const run = sandbox.stub(Master.prototype, method);
       run.callsFake(function (this: Master, ...args) {
         const reply = run.wrappedMethod.apply(this, args);

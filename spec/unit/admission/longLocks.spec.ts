@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { spy, stub } from 'sinon';
-import type { Lease, RedisLock } from '../../../lib';
+import { type Lease, oncePer, type RedisLock } from '../../../lib';
 import { LockCopier } from '../../../lib/admission/LockCopier';
 import { heartbeatIntervalMs } from '../../../lib/admission/membership';
 import { CHECK_LOCKS } from '../../../lib/protocol/checkLocks';
@@ -55,6 +55,15 @@ describe('A lock whose TTL exceeds the restart guard', () => {
     expect(await isFree()).to.equal(false);
     await masters.advance(0.02 * TTL_MS);
     expect(await isFree()).to.equal(true);
+  });
+
+  it('is written back if it is the run marker of a process that still runs', async () => {
+    const tick = (lock: RedisLock): Promise<unknown> => masters.run(oncePer(lock.mutex('job'), TTL_MS, () => 'ran'));
+    await tick(holder);
+    masters.all.forEach(restartEmpty);
+    await waitOutQuarantine();
+
+    expect(await tick(rival)).to.equal(null);
   });
 
   it('is written back together with hundreds of others, once to each master', async () => {

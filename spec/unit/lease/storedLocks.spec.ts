@@ -217,6 +217,7 @@ describe('The lock of a lease on the masters', () => {
     const rejecting = (await mutex.session({})).masterSet.masters[2] as Master;
     const denial = new MasterError('m2', 'no-permission', 'denied', { replyCode: 'NOPERM' });
     stub(rejecting, 'run').rejects(denial);
+    stub(rejecting, 'runAcquire').rejects(denial);
     stub(rejecting, 'runWithoutAdmission').rejects(denial);
     const addOrphan = spy(rejecting.orphans, 'add');
     const lease = await masters.run(mutex.acquire());

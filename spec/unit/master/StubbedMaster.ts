@@ -87,6 +87,7 @@ class StubbedMaster {
       observer: { warnOnce: warn, warnAboutSettings: warn },
       onMasterStateChange: () => {},
       checkIdentity: () => {},
+      checkEviction: () => {},
       admit: this.admit,
       rereadGuard: async () => {},
     };

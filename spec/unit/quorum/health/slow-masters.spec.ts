@@ -113,7 +113,9 @@ describe('A process whose masters keep answering later than node_timeout', () =>
     await masters.advance(400_000);
     setDelay(0);
     await masters.advance(200_000);
-    stub(masters.at(0), 'receive').callThrough().onFirstCall().returns();
+    const receive = stub(masters.at(0), 'receive').callsFake((connection, text) => {
+      if (connection !== receive.firstCall.args[0]) receive.wrappedMethod.call(masters.at(0), connection, text);
+    });
 
     const { code, tookMs } = await outcomeOf(attempt(2_000));
     expect(code).to.equal('done');
