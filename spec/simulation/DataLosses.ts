@@ -31,7 +31,7 @@ export class DataLosses {
   }
 
   restart(server: SimulatedServer, step: Extract<MasterFault, { readonly kind: 'restart' }>): void {
-    const { environment, checker, mainMembership, cluster } = this.system;
+    const { environment, cluster } = this.system;
     const isTooOld = server.hasAppendOnlyFile && environment.nowMs - server.savedMs > MAX_APPEND_LAG_MS;
     const wanted = step.data === 'snapshot' && isTooOld ? 'kept' : step.data;
     const isLoss = wanted === 'lost' || (wanted === 'snapshot' && this.#isPristineInSnapshot(server));
@@ -41,12 +41,16 @@ export class DataLosses {
     if (isLoss && data !== 'kept') this.#losingData.add(server);
     environment.schedule(environment.nowMs + step.ms, () => {
       server.start(data);
-      if (this.#losingData.delete(server)) {
-        this.#lostMs.set(server, environment.nowMs);
-        if (mainMembership.length === 1) checker.conditions.excusedUntilMs = environment.nowMs + NOTICE_MS;
-      }
+      this.onNewServer();
+      if (this.#losingData.delete(server)) this.#lostMs.set(server, environment.nowMs);
       if (cluster === null && environment.random.next() < GUEST_PROBABILITY) this.#startGuest(server);
     });
+  }
+
+  /** Records that a server has been started or has taken over. A single master then awaits its holders' write-back. */
+  onNewServer(): void {
+    const { conditions } = this.system.checker;
+    if (conditions.doHoldersReturn) conditions.restoringUntilMs = this.system.environment.nowMs + WRITE_BACK_MS;
   }
 
   /** This is within the limits only if every client has seen the masters in use, and no new one starts meanwhile. */
@@ -130,8 +134,8 @@ export class DataLosses {
   /** Whether the protocol tolerates that this master loses its data now. */
   mayLoseData(server: SimulatedServer): boolean {
     const { mainMembership, isGuarded, masterSets, checker } = this.system;
-    // A single master has no peers to copy locks from, so only strict schedules let it lose data.
-    if (mainMembership.length === 1) return checker.conditions.isStrict;
+    // A single master has no peers to copy locks from, so it loses data only in the schedules that are about that.
+    if (mainMembership.length === 1) return checker.conditions.doHoldersReturn;
     const sets = masterSets.filter((set) => votersOn(set, server).length > 0);
     return !isGuarded || sets.every((set) => this.#mayLoseDataOf(set, server));
   }
@@ -155,8 +159,8 @@ function votersOn({ voters }: MasterSet, server: SimulatedServer): readonly Vote
 /** With `appendfsync everysec`, a crash loses at most the writes of this time. */
 const MAX_APPEND_LAG_MS = 2000;
 
-/** The time within which a holder must learn that its only master has lost its data. */
-const NOTICE_MS = 2000;
+/** The time within which a holder must write its lock back to a single master. */
+const WRITE_BACK_MS = 2000;
 
 /** The probability that another application starts on a master that has just restarted. */
 const GUEST_PROBABILITY = 0.2;

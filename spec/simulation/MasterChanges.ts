@@ -74,7 +74,10 @@ export class MasterChanges {
     const copy = previous.keyspace.snapshot();
     environment.schedule(environment.nowMs + lagMs, () => {
       if (servers.at(number) !== previous) return;
-      servers.exchange(number, !isPromoted).takeOverFrom(previous, copy, isPromoted);
+      // A former master that is promoted again may still be down, and no holder could return to it in time.
+      const isNew = !isPromoted || this.system.checker.conditions.doHoldersReturn;
+      servers.exchange(number, isNew).takeOverFrom(previous, copy, isPromoted);
+      this.losses.onNewServer();
       environment.schedule(environment.nowMs + ms, () => {
         const current = servers.at(number);
         if (current === previous) return;

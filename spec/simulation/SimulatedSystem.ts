@@ -43,7 +43,7 @@ export class SimulatedSystem {
     private readonly fault: Partial<DeliberateFault>,
   ) {
     const environment = (this.environment = new Environment(schedule.seed));
-    const { regions } = schedule;
+    const { regions, doHoldersReturn = false } = schedule;
     this.isGuarded = fault.restartGuardMs !== 0;
     this.servers = new Servers((name) => {
       // Masters and clients each get half of the drift that `drift_factor` allows.
@@ -63,7 +63,7 @@ export class SimulatedSystem {
     this.cluster = schedule.cluster === undefined ? null : new Cluster(environment, this.servers, schedule.cluster);
     const jitter = regions === undefined ? undefined : LONG_DISTANCE_JITTER;
     this.network = new Network(environment, this.servers, this.#latencyMs.bind(this), jitter);
-    this.checker = new Checker(environment, this.servers, this.network, this.clients, schedule.isStrict ?? false);
+    this.checker = new Checker(environment, this.servers, this.network, this.clients, doHoldersReturn);
     this.recipes = new RecipeCalls(environment, this.checker);
     if (schedule.hasQueues === true) this.checker.checkQueues(this.network);
     if (regions !== undefined) this.checker.checkTurns(regions);

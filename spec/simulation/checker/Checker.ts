@@ -48,9 +48,9 @@ export class Checker implements ClientObserver {
     servers: Servers,
     network: Network,
     private readonly clients: readonly Client[],
-    isStrict: boolean,
+    doHoldersReturn: boolean,
   ) {
-    const conditions = (this.conditions = new Conditions(isStrict));
+    const conditions = (this.conditions = new Conditions(doHoldersReturn));
     const violations = (this.violations = new Violations(environment));
     const renewals = new RenewalChecker(environment, network, conditions, violations);
     this.#leases = new LeaseChecker(environment, conditions, violations, renewals, this.#failovers);

@@ -15,13 +15,13 @@ export class Conditions {
   mayHaveTwoHolders = false;
   /** Whether some process has no clock that measures elapsed time correctly. */
   hasUnreliableClock = false;
-  /** After a single master has lost its data, two holders are tolerated until this time. */
-  excusedUntilMs = 0;
+  /** Until this time, a single master may lack the locks that their holders are about to write back. */
+  restoringUntilMs = 0;
   /** The last time at which one master lacked its data while another one was down, cut off or not admitted. */
   doubleFailureMs = -Infinity;
 
-  /** @param isStrict whether to check more than the documentation promises; see `Schedule.isStrict` */
-  constructor(readonly isStrict: boolean) {}
+  /** @param doHoldersReturn see `Schedule.doHoldersReturn` */
+  constructor(readonly doHoldersReturn: boolean) {}
 
   /**
    * Whether a run marker that was written at one time may be gone at a later one. A quarantine outlasts any other lock,

@@ -142,7 +142,7 @@ export class LeaseChecker {
     if (this.conditions.mayHaveTwoHolders) return;
     if (this.#retainedKeys.has(key, held.lockKind))
       this.violations.add('retained key', `${describeLease(held)} is valid while ${key} is retained`);
-    if (rival === undefined || this.environment.nowMs < this.conditions.excusedUntilMs) return;
+    if (rival === undefined) return;
     if (rival.lockKind === 'reader' && held.lockKind === 'reader') return;
     this.violations.add('two holders', `${describeLease(rival)} and ${describeLease(held)} are both valid`);
   }
@@ -151,7 +151,7 @@ export class LeaseChecker {
   #checkPermits(valid: readonly HeldLease[]): void {
     const { nowMs } = this.environment;
     const excess = this.#permitLimits.describeExcess(valid, nowMs);
-    if (excess === null || this.conditions.mayHaveTwoHolders || nowMs < this.conditions.excusedUntilMs) return;
+    if (excess === null || this.conditions.mayHaveTwoHolders) return;
     this.violations.add('two holders', excess);
   }
 
@@ -170,9 +170,10 @@ export class LeaseChecker {
     // Without the restart guard there are no guard records to show which masters have lost data.
     const { masters } = client;
     if (record.goneMs !== null || !masters.isGuarded || masters.isHeld(keys, token)) return;
+    if (nowMs < this.conditions.restoringUntilMs) return;
     const isGone = masters.voters.every((voter) => !tokensAt(voter, keys[0] ?? '').includes(token));
     if (isGone) record.goneMs = nowMs;
-    if (!this.conditions.mayHaveTwoHolders && nowMs >= this.conditions.excusedUntilMs) {
+    if (!this.conditions.mayHaveTwoHolders) {
       this.violations.add('no quorum', `${describeLease(held)} is valid, but too few masters hold its lock`);
     }
   }
@@ -185,6 +186,8 @@ export class LeaseChecker {
     if (!isEarly || token === null || this.conditions.mayHaveTwoHolders || client.process.machine.wasClockSet) return;
     if (client.masters.isHeld(keys, token)) {
       this.violations.add('false loss', `${describeLease(held)} was reported lost, but a quorum holds its lock`);
+    } else if (this.conditions.doHoldersReturn) {
+      this.violations.add('false loss', `${describeLease(held)} was lost, although its holder returned in time`);
     }
   }
 

@@ -35,10 +35,10 @@ export interface Schedule {
   /** `options.outage_timeout` of all clients. Default null. */
   readonly outageTimeoutMs?: number | null;
   /**
-   * Whether to check more than the documentation promises: a holder must learn within 2 s that its only master has lost
-   * its data.
+   * Whether every holder reconnects within the grace period of a single master. That master may then lose its data in a
+   * restart or a failover, and no lock may be lost or get a second holder.
    */
-  readonly isStrict?: boolean;
+  readonly doHoldersReturn?: boolean;
   /** Whether to check that the wait queues are fair. Such a schedule must not contain master faults. */
   readonly hasQueues?: boolean;
 }

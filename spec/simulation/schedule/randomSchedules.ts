@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { clusterFaults, clusters } from './clusterSteps';
 import { deadlines } from './deadlines';
+import { gracePeriods } from './gracePeriods';
 import { heldLocks } from './heldLocks';
 import { largeSemaphores } from './largeSemaphores';
 import { longLocks } from './longLocks';
@@ -124,6 +125,7 @@ const MIXES = {
   'rights and procedures': rightsAndProcedures,
   'refused users': refusedUsers,
   'long locks': longLocks,
+  'grace periods': gracePeriods,
 };
 
 export type Mix = keyof typeof MIXES;

@@ -175,7 +175,7 @@ export const SHARED_MASTERS: Readonly<Record<string, Schedule>> = {
   }),
   'a single master restarts empty, while a leader renews its lock and another client waits': schedule({
     masters: 1,
-    isStrict: true,
+    doHoldersReturn: true,
     steps: [
       { ...acquire(0), isRenewed: true },
       { ...acquire(1), afterMs: 10, isRenewed: true, timeoutMs: 30_000 },
