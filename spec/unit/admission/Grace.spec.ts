@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { spy } from 'sinon';
+import { spy, stub } from 'sinon';
 import { type Lease, oncePer, type RedisLock } from '../../../lib';
 import { heartbeatIntervalMs } from '../../../lib/admission/membership';
 import { GRACE_MS, GUARD_KEY, RUN_MARKER_SUFFIX } from '../../../lib/protocol/constants';
@@ -93,10 +93,18 @@ describe('The grace period of a single master', () => {
     const sentBefore = lock.tryAcquireLease(null, 'a', TTL_MS);
     await masters.advance(0);
     restartEmpty(server);
+    const restartedMs = performance.now();
+    let firstStoredMs = Infinity;
+    const set = stub(server.keyspace, 'set').callsFake((key, ...rest) => {
+      if (key === 'a' || key === 'b') firstStoredMs = Math.min(firstStoredMs, performance.now());
+      set.wrappedMethod.call(server.keyspace, key, ...rest);
+    });
     await masters.advanceUntil(() => !lock.isReady());
     const sentAfter = lock.tryAcquireLease(null, 'b', TTL_MS);
 
+    // Even a grant that is not used would pass for a later holder, and keep another process from writing its lock back.
     expect(await durationOf(Promise.race([sentBefore, sentAfter]))).to.be.at.least(GRACE_MS);
+    expect(firstStoredMs - restartedMs).to.be.at.least(GRACE_MS);
     expect(await masters.run(Promise.all([sentBefore, sentAfter]))).not.to.include(null);
   });
 
