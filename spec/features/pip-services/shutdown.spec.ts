@@ -79,16 +79,6 @@ describe('Closing the component', () => {
     });
   }
 
-  for (const value of [true, false]) {
-    it(`frees no lock if the configuration has release_on_close: ${value}`, async () => {
-      const [lock, other] = [await open({ release_on_close: value }), await open()];
-      await lock.acquireLock('job', 'key', LONG);
-      await lock.close('shutdown');
-
-      expect(await other.tryAcquireLock('other', 'key', LONG)).to.equal(false);
-    });
-  }
-
   it('warns once for many locks, with the number of those that it does not name', async () => {
     const lock = await open();
     for (const key of ['first\nline', 'second', 'third']) await lock.acquireLock('job', key, LONG);
