@@ -59,16 +59,12 @@ export function dictionary<Value>(codec: Codec<Value>): Codec<Readonly<Record<st
   };
 }
 
-/**
- * An object with the fields of the table, and those that a newer release has added.
- *
- * @param constants further fields, which are written but never read
- */
-export function struct<Value extends Extensible>(table: Fields<Value>, constants: object = {}): Codec<Value> {
+/** An object with the fields of the table, and those that another release has written. */
+export function struct<Value extends Extensible>(table: Fields<Value>): Codec<Value> {
   const fields = Object.entries(table) as [keyof Value & string, Field<unknown>][];
   return {
     decode(json) {
-      const unread = new Map(Object.entries(OBJECT.decode(json)).filter(([name]) => !Object.hasOwn(constants, name)));
+      const unread = new Map(Object.entries(OBJECT.decode(json)));
       const decoded: Record<string, unknown> = {};
       for (const [name, field] of fields) {
         const [storedName, codec, ifMissing] = field;
@@ -86,7 +82,7 @@ export function struct<Value extends Extensible>(table: Fields<Value>, constants
         const value = object[name];
         if (value !== undefined && value !== null) stored[storedName] = codec.encode(value);
       }
-      return { ...stored, ...constants, ...object.unknownFields };
+      return { ...stored, ...object.unknownFields };
     },
   };
 }

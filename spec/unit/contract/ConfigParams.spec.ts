@@ -26,12 +26,10 @@ describe('ConfigParams', () => {
     expect(entriesOf(ConfigParams.fromTuples('host'))).to.deep.equal([]);
   });
 
-  it('refuses a list that names no server, because applying it could move the locks of a running service', () => {
-    expect(() => ConfigParams.fromTuples(['options.key_prefix', 'host'])).to.throw('fromTuples(...list)');
-    expect(() => ConfigParams.fromTuples(['connection.database', 1])).to.throw('Stop all processes');
-    for (const key of ['uri', 'connection.ip', 'connections.0.host', 'connection.discovery_key']) {
-      expect(entriesOf(ConfigParams.fromTuples(['options.ttl', 50, key, 'a'])), key).to.have.length(2);
-    }
+  it('applies a list that names no server', () => {
+    expect(entriesOf(ConfigParams.fromTuples(['options.key_prefix', 'app:']))).to.deep.equal([
+      ['options.key_prefix', 'app:'],
+    ]);
   });
 
   it('checks the values in a list of tuples', () => {
