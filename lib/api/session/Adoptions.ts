@@ -57,7 +57,7 @@ export class Adoptions {
     );
     switch (result.kind) {
       case 'extended': {
-        if (session.isDraining || session.isClosed) {
+        if (session.phase !== 'open') {
           await rounds.release(quorumLock);
           throw closedError(context);
         }
