@@ -56,8 +56,7 @@ export class LockState {
 
   setReferences(references: IReferences): void {
     this.#references = references;
-    // A new logger has not seen the earlier warnings.
-    this.lifecycle.warnings.clear();
+    this.lifecycle.onReferencesSet();
   }
 
   /** The session for a call that opens the lock on first use. See {@link Lifecycle.openForCall}. */

@@ -40,7 +40,7 @@ export class Observer {
   readonly #history = new WarningHistory();
   readonly hasCounters: boolean;
   /** Null unless repeated warnings are being suppressed. */
-  #loggedWarnings: Set<string> | null = null;
+  #loggedWarnings: WarningHistory | null = null;
 
   /** @param name the lock's name in log lines and gauges, or null if it has none */
   constructor(
@@ -83,7 +83,7 @@ export class Observer {
    *
    * @param logged the warnings of earlier attempts to open the lock, to which this observer adds its own
    */
-  suppressRepetitions(logged: Set<string>): void {
+  suppressRepetitions(logged: WarningHistory): void {
     this.#loggedWarnings = logged;
   }
 
@@ -101,7 +101,7 @@ export class Observer {
     // Once the log has said that a master is back, it must also report that master's next failure.
     if (event.kind === 'master-ready' && event.isBack) logged.clear();
     const warning = formatWarning(event);
-    return warning !== null && logged.size === logged.add(warning).size;
+    return warning !== null && !logged.admit(warning, Infinity);
   }
 
   /** Emits one warning for each `cause`, so that a flapping master or a repeated call cannot flood the log. */

@@ -19,4 +19,9 @@ export class WarningHistory {
     if (this.#loggedAtMs.size > MAX_CAUSES) this.#loggedAtMs.delete(oldest);
     return true;
   }
+
+  /** Lets every cause be logged again. */
+  clear(): void {
+    this.#loggedAtMs.clear();
+  }
 }

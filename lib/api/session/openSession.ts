@@ -10,6 +10,7 @@ import { memoryWarning } from '../../memory/memoryMasters';
 import type { GaugePublisher } from '../../observe/GaugePublisher';
 import type { Gauges } from '../../observe/LockEvent';
 import { Observer } from '../../observe/Observer';
+import type { WarningHistory } from '../../observe/WarningHistory';
 import { masterGauges } from '../../quorum/health/masterGauges';
 import { MasterSet, type OpenProgress } from '../../quorum/MasterSet';
 import { withTimeout } from '../../runtime/sleep';
@@ -25,7 +26,7 @@ export interface OpenRequest {
   readonly signal: AbortSignal;
   readonly isOnlyLooking: boolean;
   readonly gauges: GaugePublisher;
-  readonly warnings: Set<string>;
+  readonly warnings: WarningHistory;
   /** Receives the state of the masters if they did not reach a quorum, and while the opening is overdue. */
   readonly onNoQuorum: (status: LockStatus) => void;
   /** Is asked repeatedly while there is no quorum, and decides whether to keep waiting for one. */

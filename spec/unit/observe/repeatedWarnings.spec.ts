@@ -1,12 +1,13 @@
 import { expect } from 'chai';
 import { restore, type SinonFakeTimers, type SinonSpy, spy, stub, useFakeTimers } from 'sinon';
 import { Observer } from '../../../lib/observe/Observer';
+import { WarningHistory } from '../../../lib/observe/WarningHistory';
 
 describe('An observer that collects its logged warnings', () => {
   it('counts a repeated failure, but logs it only if the master has been back', () => {
     const [warn, increment] = [spy(), spy()];
     const observer = new Observer(null, null, { logger: { warn }, counters: { increment } });
-    observer.suppressRepetitions(new Set());
+    observer.suppressRepetitions(new WarningHistory());
     for (const isBack of [false, false, true]) {
       observer.emit({ kind: 'master-ready', label: 'a', isBack });
       increment.resetHistory();
