@@ -1,7 +1,6 @@
 /** The order of a shutdown, its signals and its deadline. */
 import type { Server } from 'node:http';
 import { isMainThread } from 'node:worker_threads';
-import { watchCallbacks } from '../../api/addOns';
 import type { Lock } from '../../api/Lock';
 import { InFlight } from '../../runtime/InFlight';
 import { settlesWithin } from '../../runtime/sleep';
@@ -18,6 +17,7 @@ import { flushOutput, tolerateMissingReaders } from './output';
 import { ServerCloser } from './ServerCloser';
 import { isInCluster, stopClusterWorkers } from './stopClusterWorkers';
 import { StoppingSignal } from './StoppingSignal';
+import { watchCallbacks } from './watchCallbacks';
 
 /** Kubernetes and ECS kill a process 30 s after SIGTERM. */
 const DEFAULT_DEADLINE_MS = 25_000;
