@@ -1,6 +1,6 @@
 /** Waits for a condition, with a timeout that does not count the time for which this process was stalled. */
 
-import { areTimersReal } from './fakeTimers';
+import { isOriginalSetTimeout } from './fakeTimers';
 import { Notifier, sleep } from './sleep';
 
 /** A wait is divided into steps of at most this length, so that a stall shows up as one very long step. */
@@ -40,9 +40,9 @@ export class ConditionWaiter {
 
   /**
    * Like {@link until}, for a wait that is useful but not necessary. It is skipped under fake timers, where its timeout
-   * might never come.
+   * might never come. `doTimersFire` would miss a fake without the known marks, and the wait would then hang.
    */
   async untilBestEffort(condition: () => boolean, timeoutMs: number): Promise<void> {
-    if (areTimersReal()) await this.until(condition, timeoutMs);
+    if (isOriginalSetTimeout()) await this.until(condition, timeoutMs);
   }
 }

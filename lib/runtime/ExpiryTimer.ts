@@ -6,7 +6,7 @@
  * and get a precise timer only for their last second. This also saves restarting a timer at each renewal.
  */
 
-import { areTimersReal } from './fakeTimers';
+import { isOriginalSetTimeout } from './fakeTimers';
 import { ShortLivedMap } from './ShortLivedMap';
 import { afterPendingIo, SharedTimer, Timer } from './Timer';
 
@@ -47,7 +47,8 @@ export class ExpiryPoller {
   /** Calls back at once, or in a later turn of the event loop if many leases have just expired. */
   report(callback: () => void): void {
     // A test may remove its fake timers before they start the next turn, and all later reports would wait for it.
-    if (!areTimersReal()) return callback();
+    // `doTimersFire` would miss a fake without the known marks, whereas a report without pacing is harmless.
+    if (!isOriginalSetTimeout()) return callback();
     if (this.#reportCount === MAX_REPORTS_PER_TURN) return void this.#waitingReports.push(callback);
     this.#reportCount += 1;
     if (this.#reportCount === MAX_REPORTS_PER_TURN) afterPendingIo(() => this.#startTurn());

@@ -13,8 +13,11 @@ const nativeSetTimeout = setTimeout;
 let lastSeenSetTimeout = setTimeout;
 let generation = 0;
 
-/** Whether a timer that is started now fires by itself. A fake timer may fire only when the test advances its clock. */
-export function areTimersReal(): boolean {
+/**
+ * Whether `setTimeout` is the one that was there when the library was loaded. It is false under fake timers that were
+ * installed since, but also under the wrapper of a monitoring agent.
+ */
+export function isOriginalSetTimeout(): boolean {
   return setTimeout === nativeSetTimeout;
 }
 
@@ -30,8 +33,8 @@ export function isImmediateReal(): boolean {
 }
 
 /**
- * Whether `setTimeout` has the marks of a fake, whenever that was installed. Unlike {@link areTimersReal}, it does not
- * suspect the wrapper of a monitoring agent. The fake of node:test is a bound private method.
+ * Whether `setTimeout` has the marks of a fake, whenever that was installed. It does not suspect the wrapper of a
+ * monitoring agent. The fake of node:test is a bound private method.
  */
 export function isTimeoutFake(): boolean {
   const installed = setTimeout as Partial<Record<'name' | 'clock' | 'mock', unknown>>;
@@ -40,7 +43,7 @@ export function isTimeoutFake(): boolean {
 
 /** Whether `startedBy` is Node's own `setTimeout`, and is still installed. */
 export function areTimersNative(startedBy: typeof setTimeout): boolean {
-  return startedBy === nativeSetTimeout && areTimersReal();
+  return startedBy === nativeSetTimeout && isOriginalSetTimeout();
 }
 
 /** Whether `startedBy` belongs to fake timers that have since been removed, so that its timers will never fire. */
