@@ -1,10 +1,12 @@
 import { expect } from 'chai';
-import { singleFlight, type Flight, type Lease, type RedisLock, type SingleFlight } from '../../../lib';
+import { useFakeTimers } from 'sinon';
+import { type Flight, type Lease, RedisLock, resetMemoryLocks, singleFlight, type SingleFlight } from '../../../lib';
 import { ACQUIRE_CHANNEL } from '../../../lib/observe/tracing';
 import { QUEUE_PREFIX } from '../../../lib/protocol/constants';
 import { FlightCall } from '../../../lib/recipes/FlightCall';
 import { FlightGroup } from '../../../lib/recipes/FlightGroup';
 import { Stopwatch, systemClock } from '../../../lib/runtime/Stopwatch';
+import { TIMERS } from '../../support/fakeTimers';
 import { gate } from '../../support/gate';
 import { GUARD_MS, useVirtualMasters } from '../../support/virtualMasters';
 
@@ -175,5 +177,23 @@ describe('A flight', () => {
       expect(await masters.run(Promise.all(calls), 3 * GUARD_MS)).to.eql(['value', 'value']);
       expect(lossError).to.have.property('code', 'LOCK_LOST');
     });
+  });
+});
+
+describe('A flight that is still computing', () => {
+  it('leaves no timer behind close', async () => {
+    const clock = useFakeTimers({ now: Date.now(), toFake: [...TIMERS, 'Date', 'performance'] });
+    try {
+      const lock = new RedisLock('memory://closed-flight', { logger: { warn() {} } });
+      void singleFlight(lock)('key', { get: () => null, compute: () => new Promise(() => {}) });
+      await clock.tickAsync(100);
+      expect(lock.getStatus().held).to.equal(1);
+      await lock.close();
+
+      expect(clock.countTimers()).to.equal(0);
+    } finally {
+      clock.restore();
+      resetMemoryLocks();
+    }
   });
 });

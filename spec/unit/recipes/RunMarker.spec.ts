@@ -3,6 +3,7 @@ import { stub } from 'sinon';
 import { oncePer, type RedisLock } from '../../../lib';
 import { RunOnce } from '../../../lib/recipes/RunOnce';
 import { RUN_MARKER_SUFFIX } from '../../../lib/protocol/constants';
+import { gate } from '../../support/gate';
 import { GUARD_MS, hasKey, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';
 
 const PERIOD_MS = 3 * GUARD_MS;
@@ -141,5 +142,21 @@ describe('The run marker of a job', () => {
     for (const server of masters.all) server.endFaults();
 
     expect([await masters.run(running), await run(second, true)]).to.eql(['ran', null]);
+  });
+});
+
+describe('A job with retry under a read lock', () => {
+  const masters = useVirtualMasters();
+
+  it('keeps its run marker through close, because another host would start it while it is still working', async () => {
+    const lock = await masters.open({ ttl: GUARD_MS, logger: { warn() {} } }, 1);
+    const { passed, open: finish } = gate();
+    const job = oncePer(lock.readWriteLock('job').read, GUARD_MS, () => passed, { retry: true });
+    await masters.advance(500);
+    await masters.run(lock.close());
+
+    expect(hasKey(masters.at(0), 'job redlock:once')).to.equal(true);
+    finish();
+    expect(await masters.run(job.catch((error: unknown) => error))).to.include({ code: 'CLOSED' });
   });
 });

@@ -151,7 +151,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/lease/QuorumLease.ts',
     text: 'this.remaining() + driftMs',
     replacement: 'this.remaining()',
-    spec: 'spec/unit/admission/longLocks.spec.ts',
+    spec: 'spec/unit/admission/LongLocks.spec.ts',
     title: 'is held for its whole TTL',
   },
   {
@@ -159,7 +159,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/LongLocks.ts',
     text: '[candidate, ...peers]',
     replacement: '[candidate]',
-    spec: 'spec/unit/admission/longLocks.spec.ts',
+    spec: 'spec/unit/admission/LongLocks.spec.ts',
     title: 'stays away after a forced release',
   },
   {
@@ -167,7 +167,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/LongLocks.ts',
     text: '.catch(() => false)',
     replacement: '.catch(() => true)',
-    spec: 'spec/unit/admission/longLocks.spec.ts',
+    spec: 'spec/unit/admission/LongLocks.spec.ts',
     title: 'is written back after a write has failed',
   },
   {

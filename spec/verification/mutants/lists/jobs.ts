@@ -135,7 +135,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     file: 'lib/recipes/RunMarker.ts',
     text: "if (!isLockError(lease.error, 'CLOSED')) ",
     replacement: '',
-    spec: 'spec/unit/recipes/closed-job.spec.ts',
+    spec: 'spec/unit/recipes/RunMarker.spec.ts',
     title: 'keeps its run marker through close',
   },
   {

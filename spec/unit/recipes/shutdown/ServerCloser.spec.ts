@@ -6,11 +6,11 @@ import { connect, type AddressInfo, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 import { expect } from 'chai';
-import { ServerCloser } from '../../../lib/recipes/shutdown/ServerCloser';
-import { certificatePath } from '../../support/certificatePath';
-import { collectGarbage } from '../../support/collectGarbage';
-import { nextTick, useFakeTimerScope } from '../../support/fakeTimers';
-import { until } from '../../support/until';
+import { ServerCloser } from '../../../../lib/recipes/shutdown/ServerCloser';
+import { certificatePath } from '../../../support/certificatePath';
+import { collectGarbage } from '../../../support/collectGarbage';
+import { nextTick, useFakeTimerScope } from '../../../support/fakeTimers';
+import { until } from '../../../support/until';
 
 const HOST = '127.0.0.1';
 const REQUEST = 'GET / HTTP/1.1\r\nHost: localhost\r\n\r\n';
