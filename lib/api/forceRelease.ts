@@ -1,0 +1,70 @@
+/** Releases a lock for an operator, whoever holds it. */
+import { foreignKeyError } from '../contract/errors';
+import { kindOf } from '../protocol/lockKinds';
+import { lockNoQuorumError, toMasterReport } from '../quorum/noQuorum';
+import {
+  errorsOf,
+  findKeysOfName,
+  type KeyHolders,
+  type LockHolder,
+  readName,
+  requireQuorum,
+  type TokenHolder,
+} from './keyHolders';
+import type { Session } from './session/Session';
+
+/** How many permits are released concurrently. */
+const BATCH_SIZE = 50;
+
+/** A revocation outlasts the lock by this much, because the holder may renew it between the read and the release. */
+const REVOCATION_MARGIN_MS = 60_000;
+
+/**
+ * Releases a key on behalf of its holder, of all its readers, or of the holders of all its permits.
+ *
+ * @returns the holders whose lock was released
+ * @throws NO_QUORUM if too few masters responded, or BAD_KEY if the key holds data that is not a lock
+ */
+export async function forceRelease(session: Session, key: string): Promise<readonly LockHolder[]> {
+  const readings = await readName(session, key);
+  requireQuorum(session, key, errorsOf(readings));
+  const keys = findKeysOfName(session, key, readings);
+  const released: (readonly LockHolder[])[] = [];
+  for (let first = 0; first < keys.length; first += BATCH_SIZE) {
+    const batch = keys.slice(first, first + BATCH_SIZE);
+    released.push(...(await Promise.all(batch.map((keyHolders) => releaseKey(session, keyHolders)))));
+  }
+  return released.flat();
+}
+
+/**
+ * If a holder has a quorum, only its token is deleted, or those of all readers. Any other token may belong to the next
+ * holder's attempt. Deleting it would undo a grant which that process is counting towards its quorum.
+ */
+async function releaseKey(
+  session: Session,
+  { key, holders: held, hasQuorum }: KeyHolders,
+): Promise<readonly LockHolder[]> {
+  const { rounds } = session.masterSet;
+  const holders = held.slice(0, 1).every(isReader) ? held.filter(isReader) : held.slice(0, 1);
+  const targets = (hasQuorum ? holders : held).filter(([token]) => token !== null);
+  const [token, ...formerTokens] = targets.flatMap(([token]) => token ?? []);
+  if (token === undefined) {
+    if (held.length > 0) throw foreignKeyError(null, key);
+    return [];
+  }
+  const released = targets.map(([, holder]) => holder);
+  const longestTtlMs = Math.max(...released.map(({ remainingMs }) => remainingMs ?? 0));
+  const quorumLock = rounds.adopt({ keys: session.redisKeys([key]), token, formerTokens, longestTtlMs });
+  const { verdict, votes } = await rounds.release(quorumLock, 'none', null, longestTtlMs + REVOCATION_MARGIN_MS);
+  if (verdict === 'no-quorum') {
+    throw lockNoQuorumError(null, 'release', [key], session.masterSet, votes.masterVotes.map(toMasterReport));
+  }
+  // The holder released the lock between the read and the release, and it may have a new holder by now.
+  if (hasQuorum && verdict === 'lost') return [];
+  for (const { owner } of released)
+    session.observer.emit({ kind: 'forced', context: null, key, owner: owner ?? 'another' });
+  return released;
+}
+
+const isReader = ([token]: TokenHolder): boolean => token !== null && kindOf(token).sharesKey;
