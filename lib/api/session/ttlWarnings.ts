@@ -39,9 +39,8 @@ export function warnIfTtlTooShort(
   keys: readonly string[],
 ): void {
   const { nodeTimeoutMs } = options;
-  // The `Redlock` class waits long for a single server on purpose, because no other master could vote in its place.
-  const waitsOnPurpose = options.dropIn !== undefined && masterSet.masters.length === 1;
-  const isShortForTimeout = ttlMs < 2 * nodeTimeoutMs && !waitsOnPurpose;
+  const isJudged = masterSet.masters.length > 1 || options.rules.warnsOfTimeoutOnSingleMaster;
+  const isShortForTimeout = isJudged && ttlMs < 2 * nodeTimeoutMs;
   if (!isShortForTimeout && ttlMs >= SECOND_MS) return;
   // Tests lose a memory lock on purpose with a short TTL or `maxHold`, and have no server that could be slow.
   if (masterSet.masters[0]?.endpoint.target.kind === 'memory') return;

@@ -17,7 +17,7 @@ const ADVICE_FOR_CACHE =
 export function checkEviction(
   { address, label }: Pick<Master, 'address' | 'label'>,
   { runId, maxmemoryPolicy: policy, mayHaveMemoryLimit, allowsInfo }: ServerInfo,
-  { allowEviction, dropIn }: Pick<LockOptions, 'allowEviction' | 'dropIn'>,
+  { allowEviction, rules }: Pick<LockOptions, 'allowEviction' | 'rules'>,
   warn: (message: string, cause: string) => void,
 ): void {
   // If INFO is denied, the handshake has already warned that the policy cannot be checked.
@@ -29,8 +29,9 @@ export function checkEviction(
       `including held locks, so make sure that maxmemory-policy is noeviction. ${ADVICE_FOR_CACHE}`;
     return warn(message, `unknown eviction ${runId}`);
   }
-  // A program for `redlock` would take a refusal for a busy lock, and skip its work in silence.
-  if (mayHaveMemoryLimit && dropIn === undefined) throw new MasterError(address, 'evicting', describeRefusal(policy));
+  if (mayHaveMemoryLimit && rules.refusesUnsafeServers) {
+    throw new MasterError(address, 'evicting', describeRefusal(policy));
+  }
   const message =
     `Redis master ${label} may evict locks and let jobs run twice when it is full, because its ` +
     `maxmemory-policy is ${policy}. Set it to noeviction. ${ADVICE_FOR_CACHE}`;
