@@ -54,8 +54,9 @@ export async function openSession(request: OpenRequest): Promise<Session> {
     const resolving = resolveMasters(context, config, references, signal, warnOnce, warn);
     const endpoints = await withTimeout(resolving, Infinity, signal, Error);
     warn(memoryWarning(endpoints));
+    const usesDiscovery = config.connections.some(({ section }) => section.has('discovery_key'));
     // Injected clients are resolved again too, but would only warn that they cannot be queried during the outage.
-    const warnAgain = config.connections.some(({ section }) => section.has('discovery_key')) ? warnOnce : () => {};
+    const warnAgain = usesDiscovery ? warnOnce : () => {};
     const resolveAgain = (ended: AbortSignal) =>
       resolveMasters(context, config, references, ended, warnAgain, warn).catch((error: unknown) => {
         if (isException(error) && ['BAD_CONNECTION', 'BAD_OPTION', 'DUPLICATE_MASTER'].includes(error.code))
@@ -65,7 +66,16 @@ export async function openSession(request: OpenRequest): Promise<Session> {
     // Discovery may give other results later, so those connections are resolved again.
     const resolve = config.connections.some(({ endpoint }) => endpoint === null) ? resolveAgain : null;
     const size = quorumSize(config.options, endpoints.length);
-    const masterSet = new MasterSet(endpoints, size, config.options, observer, resolve, request.isOnlyLooking);
+    const mayBeIncomplete = usesDiscovery && config.options.quorum === 'majority';
+    const masterSet = new MasterSet(
+      endpoints,
+      size,
+      config.options,
+      observer,
+      resolve,
+      request.isOnlyLooking,
+      mayBeIncomplete,
+    );
     const reportStatus = (): void =>
       onNoQuorum({ ...NOT_OPEN_STATUS, quorum: masterSet.quorum, masters: masterSet.masters.map(masterStatus) });
     const readGauges = (): Gauges => ({ held: 0, waiters: 0, masters: masterGauges(masterSet.masters) });

@@ -21,6 +21,7 @@ describe('The periodic check of a voting master', () => {
   const observer = { warnOnce: () => {}, warnAboutSettings: () => {} };
   const owner = {
     isOnlyLooking: false,
+    mayBeIncomplete: false,
     observer,
     onRestoringStopped: () => {},
     locksLongerThan: () => [],

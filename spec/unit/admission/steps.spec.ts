@@ -46,7 +46,13 @@ describe('A recovery', () => {
     store = new GuardStore(MEMBERSHIP, masters, false);
     warnings = [];
     const observer = { warnOnce: (message: string): void => void warnings.push(message), warnAboutSettings: () => {} };
-    const owner = { isOnlyLooking, onRestoringStopped: () => {}, locksLongerThan: () => [], observer };
+    const owner = {
+      isOnlyLooking,
+      mayBeIncomplete: false,
+      onRestoringStopped: () => {},
+      locksLongerThan: () => [],
+      observer,
+    };
     recovery = new Recovery(masters, store, driftFactor, 0, owner);
   }
 

@@ -11,7 +11,7 @@ import { blockingSetSize, type Membership } from './membership';
  *
  * @throws MasterError of the kind `incomplete`
  */
-export function rejectIfPartial(address: string, record: GuardRecord, { members }: Membership): void {
+export function rejectIfIncomplete(address: string, record: GuardRecord, { members }: Membership): void {
   const whole = Object.values(record.state?.entries ?? {}).find(
     (entry) => blockingSetSize(entry.size) > members.length && !hasExpiredByMasterClock(entry, record),
   );
