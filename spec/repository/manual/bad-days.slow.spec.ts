@@ -136,7 +136,7 @@ const RECIPES: Readonly<Record<string, Recipe>> = {
   },
   'weighted-permits.mts': {
     // The permits notice their loss at the next renewal, so the TTL is shortened.
-    source: () => replaced(recipe('weighted-permits'), 'autoRenew: true', '$&, ttl: 12_000'),
+    source: () => replaced(recipe('weighted-permits'), "6381'", '$&, { ttl: 12_000 }'),
     caller: `
       const job = async (signal) => {
         const isLost = nextWork === 'loses';

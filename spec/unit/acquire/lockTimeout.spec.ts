@@ -118,7 +118,7 @@ describe('The cause that LOCK_TIMEOUT names for a semaphore', () => {
         'each holder that a master names, because one of them may be a leftover',
         semaphoreOf(2),
         [[90, 0, 'h2', EDITOR, '00030002', 2], full, full],
-        /whose 2 permits are all held, one of them by editor or billing \(/,
+        /whose 2 permits are all held, one of them by editor or billing since \S+ \(/,
       ],
     ],
   );

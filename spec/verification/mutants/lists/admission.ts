@@ -205,7 +205,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a master that evicts keys votes',
     file: 'lib/quorum/health/eviction.ts',
-    text: 'mayHaveMemoryLimit && dropIn === undefined',
+    text: 'mayHaveMemoryLimit && rules.refusesUnsafeServers',
     replacement: 'false',
     spec: 'spec/features/remedies/evicting-masters.spec.ts',
     title: 'make open fail at once',
