@@ -68,7 +68,7 @@ describe('ReleaseListener', () => {
     const listener = createListener();
     listener.subscribe();
     const channels = subscriptions.map(({ channel }) => channel);
-    expect(channels[0]).to.match(/^redlock:free:[+][\w-]{11}$/);
+    expect(channels[0]).to.match(/^redlock:free:[\w-]{12}$/);
     expect(new Set(channels).size).to.equal(1);
     listener.subscribe();
     expect(subscriptions.map(({ channel }) => channel)).to.eql(channels);
@@ -144,7 +144,7 @@ describe('ReleaseListener', () => {
     listener.subscribe();
     const { queue } = joinQueue(queues, ['b', 'a']);
     const entry = listener.buildQueueEntry(queue, fakeSchedule(), new KeyReservations(true), false);
-    expect(entry.waiterId).to.match(/^[+][\w-]{23} us$/);
+    expect(entry.waiterId).to.match(/^[\w-]{24} us$/);
     queue.onJoinedWaitQueues();
     listener.leaveWaitQueues(queue, ['b', 'a']);
     expect(leaveWaitQueues.calledOnceWithExactly(match.array, entry.waiterId)).to.equal(true);
