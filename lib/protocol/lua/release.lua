@@ -8,7 +8,7 @@
   Only to put the caller back into the queue after a failed attempt (otherwise empty or absent):
   ARGV[3]   the caller's wait time (see lib/waitTime.lua)
   ARGV[4]   how long its queue entry stays valid without another attempt, in ms
-  ARGV[5]   for a forced release, how long the tokens stay revoked, in ms; otherwise empty or absent
+  ARGV[5]   to revoke the tokens, for how long at least, in ms; otherwise empty or absent
   ARGV[6..] previous tokens of the lock, which a master still has if it missed an adoption
   Last      admission proof
 
@@ -34,6 +34,8 @@ end
 local removedCount, deletedCount = 0, 0
 for i = 1, #KEYS do
   local key = KEYS[i]
+  local revocationMs = revokeForMs and revokeForMs ~= ''
+    and math.max(tonumber(redis.pcall('pttl', key)) or 0, tonumber(revokeForMs))
   local wasRemoved, wasDeleted = removeToken(key, ourTokens)
   if wasRemoved then removedCount = removedCount + 1 end
   if wasDeleted then deletedCount = deletedCount + 1 end
@@ -42,9 +44,9 @@ for i = 1, #KEYS do
     hintFreePermit(key)
   end
   -- This follows the deletion, because a master that has reached maxmemory accepts SET only after another write.
-  if revokeForMs and revokeForMs ~= '' then
+  if revocationMs then
     include('revocations')
-    revoke(key, ourTokens, revokeForMs)
+    revoke(key, ourTokens, revocationMs)
   end
 end
 

@@ -1,9 +1,13 @@
 import { expect } from 'chai';
+import { Redis } from 'ioredis';
 import { spy, stub } from 'sinon';
 import { type Lease, oncePer, type RedisLock } from '../../../lib';
 import { heartbeatIntervalMs } from '../../../lib/admission/membership';
+import { LIFECYCLE } from '../../../lib/api/internalMembers';
+import { closeSharedLocks } from '../../../lib/compat/sharedLocks';
 import { GRACE_MS, GUARD_KEY, RUN_MARKER_SUFFIX } from '../../../lib/protocol/constants';
 import { AttemptThrottle } from '../../../lib/quorum/limits/AttemptThrottle';
+import Redlock, { Lock } from '../../../lib/redlock';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import { GUARD_MS, hasKey, restartEmpty, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';
 import { useYoungServers } from '../../support/youngServers';
@@ -53,6 +57,15 @@ describe('The grace period of a single master', () => {
 
     expect(await opening()).to.be.below(GRACE_MS / 5);
     expect(server.keyspace.keys()).to.eql([]);
+  });
+
+  it('is not started by a process that only looks at the server, which would use it up for the holders', async () => {
+    const observer = masters.create(QUIET, 1);
+    observer[LIFECYCLE].isOnlyLooking = true;
+    await masters.run(observer.open(null));
+    await masters.advance(2 * GRACE_MS);
+
+    expect(await opening()).to.be.at.least(GRACE_MS);
   });
 
   it('is turned off by restart_guard: 0', async () => {
@@ -257,6 +270,25 @@ describe('The grace period of a single master', () => {
     await masters.advance(SETTLING_MS);
 
     expect(await isFree(operator)).to.equal(true);
+  });
+
+  it('does not undo a release by value in another process if the server restarts with its data', async () => {
+    const newRedlock = (): Redlock => new Redlock([new Redis({ host: 'm0', lazyConnect: true })]);
+    const [first, second] = [newRedlock(), newRedlock()];
+    try {
+      const held = await masters.run(Promise.all(['kept', 'released'].map((key) => first.acquire([key], TTL_MS))));
+      await masters.run(new Lock(second, ['released'], held[1]?.value ?? '', [], Infinity).release());
+      // A process that is still running would repeat its latest releases after the restart.
+      await masters.run(closeSharedLocks(second.clients));
+      server.keyspace.delete('kept');
+      server.crash();
+      server.start('kept');
+      await masters.advance(SETTLING_MS);
+
+      expect(held.map(({ resources: [key = ''] }) => hasKey(server, key))).to.eql([true, false]);
+    } finally {
+      await masters.run(Promise.all([first, second].map(({ clients }) => closeSharedLocks(clients))));
+    }
   });
 
   it('costs an idle holder one script for each heartbeat, with a few of its locks', async () => {

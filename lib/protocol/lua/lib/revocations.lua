@@ -1,5 +1,5 @@
--- A revocation records that a token was released by force. The holder cannot tell such a master from one that missed
--- its acquire, and would repair it from a master that the forced release has not reached yet.
+-- A revocation records that another process has released a token, by force or by its value. The holder cannot tell such
+-- a master from one that has missed or lost its acquire, and would repair the lock, or write it back after a restart.
 
 -- The first 23 characters of a token have more than 60 random bits, but do not reveal its whole secret.
 local function revocationKey(key, token)

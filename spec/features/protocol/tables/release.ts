@@ -31,6 +31,13 @@ export const RELEASE_ROWS: readonly Row[] = [
     after: { ...revocation('key', OURS), ...revocation('key', PREVIOUS) },
   },
   {
+    rule: 'revokes a token for at least as long as its key would have lasted',
+    before: { key: text(OURS, LONGER) },
+    call: release({ revokeForMs: TTL }),
+    reply: 1,
+    after: revocation('key', OURS),
+  },
+  {
     rule: 'revokes a token on a full master',
     before: HELD,
     server: 'full',

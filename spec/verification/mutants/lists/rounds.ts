@@ -133,8 +133,8 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a forced release revokes a token only where it finds the lock',
     file: 'lib/protocol/lua/release.lua',
-    text: "if revokeForMs and revokeForMs ~= ''",
-    replacement: "if wasRemoved and revokeForMs and revokeForMs ~= ''",
+    text: 'if revocationMs then',
+    replacement: 'if wasRemoved and revocationMs then',
     spec: 'spec/unit/lease/otherProcesses.spec.ts',
     title: 'where the forced release found nothing to delete',
   },
