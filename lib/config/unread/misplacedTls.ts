@@ -42,7 +42,7 @@ export function rejectMisplacedTls(place: Section, connections: readonly Connect
 }
 
 /**
- * Checks what a credential store or function has returned. The lock takes only the login from it.
+ * Checks what a credential store or function has returned. The lock takes only the user and password from it.
  *
  * @throws ConfigException BAD_CONNECTION
  */
@@ -51,7 +51,7 @@ export function rejectStoredTls(stored: Section, connection: ConnectionConfig): 
   for (const key of stored.keys().filter((candidate) => isStoredRequest(stored, candidate))) {
     const name = FILE_NAMES.get(key) ?? /^(?:tls|ssl)\.(\w+)/.exec(key)?.[1] ?? '';
     if (!wouldLose(connection, name)) continue;
-    const problem = 'comes from a credential store or function, from which the lock takes only the login';
+    const problem = 'comes from a credential store or function, from which the lock takes only the user and password';
     const setting = connection.section.fullKey(['', 'enabled'].includes(name) ? 'tls: true' : `tls.${name}`);
     throw tlsError(stored.fullKey(key), `${problem}. Set ${setting} in the configuration${optOut(connection)}`);
   }
