@@ -36,8 +36,14 @@ export class RunMarkers {
     for (const key of keys.filter((each) => each.includes(RUN_MARKER_SUFFIX))) {
       this.#markers.delete(key);
       this.#markers.set(key, { token, ttlMs, age: new Stopwatch(systemClock) });
-      const [oldest = ''] = this.#markers.keys();
-      if (this.#markers.size > MAX_MARKERS) this.#markers.delete(oldest);
+      this.#forgetOldest();
+    }
+  }
+
+  #forgetOldest(): void {
+    for (const [key, { ttlMs, age }] of this.#markers) {
+      if (this.#markers.size <= MAX_MARKERS && age.elapsedMs() < ttlMs) return;
+      this.#markers.delete(key);
     }
   }
 

@@ -5,7 +5,7 @@
  * the program is idle, and `Math.random` is seeded.
  */
 import { useFakeTimers } from 'sinon';
-import { RedisLock, Redlock } from '../../../lib';
+import { oncePer, RedisLock, Redlock } from '../../../lib';
 import { nextTick, TIMERS } from '../../support/fakeTimers';
 import { type Application, OPERATIONS, OPTIONS } from './operations';
 import { inspector, startCountingWork, takeWork, type Work } from './workCounter';
@@ -67,11 +67,15 @@ async function startApplication(): Promise<Application> {
   return { lock, redlock, signal: new AbortController().signal, held, alsoHeld };
 }
 
-/** Drops what is rightly kept for a while. An instance remembers its recent releases for a failover, until later ones follow. */
+/**
+ * Drops what is rightly kept for a while. An instance remembers its recent releases and run markers for a failover, until
+ * later ones follow.
+ */
 async function settle({ lock, redlock }: Application): Promise<void> {
   for (let generation = 0; generation < 2; generation += 1) {
     await new Promise((resolve) => setTimeout(resolve, 6_000));
     await lock.mutex('other').withLock(() => {});
+    await oncePer(lock.mutex('other'), 1_000, () => {});
     await (await redlock.acquire(['other'], 1_000)).release();
   }
   // The in-memory master deletes an expired run marker only when it reads the key.
