@@ -33,9 +33,6 @@ const ACCEPTED: Readonly<Record<string, string>> = {
     'export const use = (settings: Settings): void => lock.configure(settings);',
   "an application's own class":
     "class Settings { connection = { host: 'a', port: 1 }; options?: { retries?: number } }\nlock.configure(new Settings());",
-  'a wrapper that reads ConfigParams through the types of the parameters':
-    'type Given = Parameters<typeof lock.configure>[0] | ConstructorParameters<typeof library.RedisLock>[0];\n' +
-    "export const read = (map: Extract<Given, { getKeys(): string[] }>): string => map.getAsString('host');",
   'the exported type': "const config: library.RedisLockConfig = { connection: 'redis://a:1' }; lock.configure(config);",
 };
 

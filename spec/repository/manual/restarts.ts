@@ -104,13 +104,18 @@ export function restarts({ locks, master, on, isIn, isOnAll }: FailureSetup): Fa
       await holder.acquireLock(null, 'held', LONG);
       await master(0).restart();
       expect(await master(0).command('GET', 'customer')).to.equal('ann');
-      expect(await (await on(1)).tryAcquireLock(null, 'held', LONG)).to.equal(true);
+      await isOnAll(1, 'held');
+      expect(await (await on(1)).tryAcquireLock(null, 'held', LONG)).to.equal(false);
     },
     '1 of 1 restarted empty': async () => {
       const [holder, other] = [await on(1), await on(1)];
       await holder.acquireLock(null, 'held', LONG);
+      const previous = await on(1);
+      await previous.acquireLock(null, 'left behind', LONG);
+      await previous.close(null);
       await restartEmpty(other, 'ready', 0);
-      expect(await other.tryAcquireLock(null, 'held', LONG)).to.equal(true);
+      expect(await other.tryAcquireLock(null, 'held', LONG)).to.equal(false);
+      expect(await other.tryAcquireLock(null, 'left behind', LONG)).to.equal(true);
     },
     '1 of 3 flushed': async () => {
       const [holder, other] = [await on(3), await on(3)];

@@ -175,7 +175,7 @@ describe('Work that does not end by itself:', function () {
     async (remedy) => {
       const start = build(`
       const keepFor = 300_000;
-      const lease = await lock.mutex(KEY).acquire();
+      const lease = await lock.mutex(KEY).acquire({ ttl: 30_000 });
       if (REMEDY) await lease.${remedy};
       shutDownOnSignal(lock, { stop: [() => process.env.EXPIRES && lease.extend(1_000).catch(() => {})] });`);
       const services = await Promise.all([start(SHORT_DEADLINE), start({ EXPIRES: 'yes' }), start(WITH_REMEDY)]);
