@@ -9,6 +9,7 @@
 import { MasterError } from '../protocol/errors';
 import { startGrace, writeBack } from '../protocol/grace';
 import type { RunScript } from '../protocol/Script';
+import type { ServerInfo } from '../protocol/ServerInfo';
 import { doTimersFire } from '../runtime/lostTimers';
 import { onAbort } from '../runtime/onAbort';
 import { Stopwatch, systemClock } from '../runtime/Stopwatch';
@@ -20,6 +21,8 @@ import { pagesOf } from './LongLocks';
 export class Grace {
   /** The server that was last given this process's locks. It is empty if there is none, or if it hides its restarts. */
   server = '';
+  /** When the period of that server ends, on the monotonic clock. */
+  #endMs = Infinity;
 
   constructor(private readonly owner: Pick<AdmissionOwner, 'locksLongerThan' | 'onRestoringStopped'>) {}
 
@@ -30,6 +33,7 @@ export class Grace {
    * @throws MasterError if the connection is lost, or a new server rejects writes
    */
   async join(context: AdmissionContext, youngForMs: number): Promise<void> {
+    if (this.#isOverOn(context.server)) return;
     const { server, leftMs } = await startGrace(context.runScript, this.server, youngForMs);
     context.signal.throwIfAborted();
     // Under fake timers, the wait would hang the application's test.
@@ -37,6 +41,15 @@ export class Grace {
     // On the same server, a missing lock has been deleted on purpose.
     if (leftMs > 0 && server !== this.server) await this.#writeBack(context.runScript, leftMs);
     this.server = server;
+    this.#endMs = performance.now() + leftMs;
+  }
+
+  /**
+   * Whether the handshake has shown the server of the previous connection, whose period is over. Processes reconnect
+   * often to an overloaded server, and a further script each time could keep it from recovering.
+   */
+  #isOverOn({ runId, promotedFrom }: ServerInfo): boolean {
+    return runId !== '' && runId === this.server && promotedFrom === '' && performance.now() >= this.#endMs;
   }
 
   /** This does not use `sleep`, which ends with an immediate that a test may have faked by then, and never run. */

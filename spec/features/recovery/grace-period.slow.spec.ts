@@ -3,7 +3,7 @@ import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { oncePer, type RedisLock, Redlock } from '../../../lib';
 import { GRACE_MS, GUARD_KEY } from '../../../lib/protocol/constants';
-import { serverAt, useServerProxies, useServers } from '../../support/admission';
+import { cut, serverAt, useServerProxies, useServers } from '../../support/admission';
 import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks } from '../../support/locks';
 import { RedisServer } from '../../support/RedisServer';
 import { replicate } from '../../support/replicate';
@@ -63,6 +63,18 @@ describe('A single master that loses its locks', () => {
 
     expect(await (await open(address)).tryAcquireLease(null, 'key', LONG)).to.equal(null);
     expect((await lease.release()).kind).to.equal('released');
+  });
+
+  it('gets a lock back if it was a replica in between, without a restart', async () => {
+    const [master, other, address] = [serverAt(servers, 0), serverAt(servers, 1), proxies[0] ?? expect.fail()];
+    await (await open(address)).acquireLease(null, 'key', LONG);
+    cut(proxies);
+    await replicate(other, master);
+    expect(await master.command('EXISTS', 'key')).to.equal(0);
+    await master.command('REPLICAOF', 'NO', 'ONE');
+    await address.accept();
+
+    await untilStored(master, 'key');
   });
 
   it('gets locks in different hash slots back if it is a cluster node', async () => {

@@ -6,6 +6,7 @@ import { heartbeatIntervalMs } from '../../../lib/admission/membership';
 import { LIFECYCLE } from '../../../lib/api/internalMembers';
 import { closeSharedLocks } from '../../../lib/compat/sharedLocks';
 import { GRACE_MS, GUARD_KEY, RUN_MARKER_SUFFIX } from '../../../lib/protocol/constants';
+import { START_GRACE } from '../../../lib/protocol/grace';
 import { AttemptThrottle } from '../../../lib/quorum/limits/AttemptThrottle';
 import Redlock, { Lock } from '../../../lib/redlock';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
@@ -289,6 +290,25 @@ describe('The grace period of a single master', () => {
     } finally {
       await masters.run(Promise.all([first, second].map(({ clients }) => closeSharedLocks(clients))));
     }
+  });
+
+  it('is asked for on a reconnection to the same server only while it lasts', async () => {
+    const lock = await open();
+    await restartUnder(lock);
+    const question = new RegExp(`evalsha\\s+\\S+\\s+${START_GRACE.sha}`, 'i');
+    const countQuestions = async (): Promise<number> => {
+      const receive = spy(server, 'receive');
+      server.crash();
+      server.isUp = true;
+      await masters.advanceUntil(() => !lock.isReady());
+      await masters.advanceUntil(() => lock.isReady());
+      receive.restore();
+      return receive.args.filter(([, text]) => question.test(text)).length;
+    };
+
+    expect(await countQuestions()).to.equal(1);
+    await masters.advance(2 * GRACE_MS);
+    expect(await countQuestions()).to.equal(0);
   });
 
   it('costs an idle holder one script for each heartbeat, with a few of its locks', async () => {
