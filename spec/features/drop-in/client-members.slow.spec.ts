@@ -1,9 +1,9 @@
 /** The wait for an outage reads two undocumented members of the application's clients, which any release could rename. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import type { Cluster as ClusterClient } from 'ioredis';
 import { watchClients } from '../../../lib/compat/clientStates';
 import { Redlock } from '../../../lib/redlock';
+import { disconnectCluster } from '../../support/cluster/disconnectCluster';
 import { freePort } from '../../support/freePort';
 import { RedisServer } from '../../support/RedisServer';
 import { LONG, PATIENT_MS, until } from '../../support/until';
@@ -88,10 +88,8 @@ describe('A Cluster client of ioredis with commandTimeoutIncludesOfflineQueue', 
     await server.command('CLUSTER', 'ADDSLOTSRANGE', 0, 16383);
   });
   after(async () => {
-    for (const client of clients) client.disconnect();
+    await Promise.all(clients.map(disconnectCluster));
     await server.stop();
-    // A client that was just connecting starts a timer for its `disconnectTimeout`, which would be reported as a leak.
-    await sleep(1);
   });
 
   it('ends the wait when it rejects a queued command, which it does not do with pipelining or a string', async () => {

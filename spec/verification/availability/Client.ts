@@ -2,6 +2,7 @@ import { Cluster, Redis } from 'ioredis';
 import type { ApplicationException } from 'pip-services4-commons-node';
 import { Redlock, RedisLock, type Lease, type RedisConnectionConfig, type RedisLockOptions } from '../../../lib';
 import { LIFECYCLE } from '../../../lib/api/internalMembers';
+import { disconnectCluster } from '../../support/cluster/disconnectCluster';
 import { collectErrors, GENEROUS_TIMEOUTS } from '../../support/locks';
 import { isReady } from '../../support/readiness';
 import { PATIENT_MS, until } from '../../support/until';
@@ -110,7 +111,10 @@ export class Client {
   async close(): Promise<void> {
     const clients = [...this.redlock.clients] as (Redis | Cluster)[];
     // `quit` would connect a client that was never used, and would wait for a server that is down.
-    for (const client of clients) Object.assign(client, { quit: () => client.disconnect() });
+    for (const client of clients) {
+      const quit = (): unknown => (client instanceof Cluster ? disconnectCluster(client) : client.disconnect());
+      Object.assign(client, { quit });
+    }
     const leases = this.lock[LIFECYCLE].session?.leases.validLeases() ?? [];
     // A hand-over leaves the lock on the masters, and spares the row the time that `close` would give its holder.
     for (const lease of leases) lease.handOver();
