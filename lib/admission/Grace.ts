@@ -49,7 +49,7 @@ export class Grace {
    * often to an overloaded server, and a further script each time could keep it from recovering.
    */
   #isOverOn({ runId, promotedFrom }: ServerInfo): boolean {
-    return runId !== '' && runId === this.server && promotedFrom === '' && performance.now() >= this.#endMs;
+    return runId === this.server && promotedFrom === '' && performance.now() >= this.#endMs;
   }
 
   /** This does not use `sleep`, which ends with an immediate that a test may have faked by then, and never run. */
