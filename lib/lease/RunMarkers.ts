@@ -40,6 +40,7 @@ export class RunMarkers {
     }
   }
 
+  /** Stops at the first live marker, so that adding one stays cheap. Expired ones behind it count towards the limit. */
   #forgetOldest(): void {
     for (const [key, { ttlMs, age }] of this.#markers) {
       if (this.#markers.size <= MAX_MARKERS && age.elapsedMs() < ttlMs) return;

@@ -5,10 +5,10 @@ import { type Lease, oncePer, type RedisLock } from '../../../lib';
 import { heartbeatIntervalMs } from '../../../lib/admission/membership';
 import { LIFECYCLE } from '../../../lib/api/internalMembers';
 import { closeSharedLocks } from '../../../lib/compat/sharedLocks';
-import { GRACE_MS, GUARD_KEY, RUN_MARKER_SUFFIX } from '../../../lib/protocol/constants';
+import { GRACE_MS, GUARD_KEY, REVOCATION_INFIX, RUN_MARKER_SUFFIX } from '../../../lib/protocol/constants';
 import { START_GRACE } from '../../../lib/protocol/grace';
 import { AttemptThrottle } from '../../../lib/quorum/limits/AttemptThrottle';
-import Redlock, { Lock } from '../../../lib/redlock';
+import Redlock, { ExecutionError, Lock } from '../../../lib/redlock';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import { GUARD_MS, hasKey, restartEmpty, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';
 import { useYoungServers } from '../../support/youngServers';
@@ -291,6 +291,33 @@ describe('The grace period of a single master', () => {
       await masters.run(Promise.all([first, second].map(({ clients }) => closeSharedLocks(clients))));
     }
   });
+
+  for (const [release, masterCount, revocationCount] of [
+    ['by value', 1, 1],
+    ['by value', 3, 0],
+    ['after the expiry', 1, 0],
+  ] as const) {
+    const deployment = masterCount === 1 ? 'one master' : 'several masters';
+    it(`costs ${revocationCount === 0 ? 'no' : 'one'} extra key for a release ${release} on ${deployment}`, async () => {
+      const clients = Array.from({ length: masterCount }, (_, i) => new Redis({ host: `m${i}`, lazyConnect: true }));
+      const redlock = new Redlock(clients, { retryCount: 0 });
+      try {
+        const held = await masters.run(redlock.acquire(['key'], GUARD_MS));
+        if (release === 'by value') {
+          const other = new Redlock(clients.map((client) => client.duplicate()));
+          await masters.run(new Lock(other, ['key'], held.value, [], Infinity).release());
+          await masters.run(closeSharedLocks(other.clients));
+        } else {
+          await masters.advance(GUARD_MS);
+          expect(await masters.run(held.release().catch((error: unknown) => error))).to.be.instanceOf(ExecutionError);
+        }
+
+        expect(server.keyspace.keys().filter((key) => key.includes(REVOCATION_INFIX))).to.have.length(revocationCount);
+      } finally {
+        await masters.run(closeSharedLocks(redlock.clients));
+      }
+    });
+  }
 
   it('is asked for on a reconnection to the same server only while it lasts', async () => {
     const lock = await open();

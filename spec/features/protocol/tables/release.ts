@@ -38,6 +38,14 @@ export const RELEASE_ROWS: readonly Row[] = [
     after: revocation('key', OURS),
   },
   {
+    rule: 'releases and revokes a token for the given time if the user may not read the TTL',
+    before: { key: text(OURS, LONGER) },
+    acl: '-pttl',
+    call: release({ revokeForMs: TTL }),
+    reply: 1,
+    after: revocation('key', OURS, TTL),
+  },
+  {
     rule: 'revokes a token on a full master',
     before: HELD,
     server: 'full',
