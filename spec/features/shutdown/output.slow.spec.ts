@@ -63,8 +63,8 @@ describe('The output of a shutdown', function () {
   it('fails if the last write of cleanUp finds the reader gone', async () => {
     const service = await build(`
       console.log = () => {};
-      process.stdout.write('port 0 ready\\n');
-      shutDownOnSignal(lock, { cleanUp: () => void process.stdout.write('total\\n') });`)();
+      shutDownOnSignal(lock, { cleanUp: () => void process.stdout.write('total\\n') });
+      process.stdout.write('port 0 ready\\n');`)();
     await closeReader(service, 'stdout');
     service.process.child.kill('SIGTERM');
 
