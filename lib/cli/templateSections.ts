@@ -93,7 +93,7 @@ function parseTemplate(template: string, refuse: Refuse): readonly Part[] {
   return [...parts, { kind: 'text', start: end, end: template.length }];
 }
 
-/** A tag without an operator or a plain name stays text, which is refused only among the lock's settings. */
+/** A tag of any other form, such as `{{a.b}}`, stays text, which is refused only among the lock's settings. */
 function readTag(content: string): Tag {
   if (content.startsWith('!')) return { kind: 'comment' };
   if (/^[\w-]+$/.test(content)) return { kind: 'variable', name: content };

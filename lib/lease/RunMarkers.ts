@@ -40,7 +40,10 @@ export class RunMarkers {
     }
   }
 
-  /** Stops at the first live marker, so that adding one stays cheap. Expired ones behind it count towards the limit. */
+  /**
+   * Forgets the oldest markers while they have expired, or there are too many. Searching all of them would slow down
+   * every job, so an expired marker stays for as long as an older one does.
+   */
   #forgetOldest(): void {
     for (const [key, { ttlMs, age }] of this.#markers) {
       if (this.#markers.size <= MAX_MARKERS && age.elapsedMs() < ttlMs) return;

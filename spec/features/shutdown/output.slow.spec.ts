@@ -61,6 +61,7 @@ describe('The output of a shutdown', function () {
   }
 
   it('fails if the last write of cleanUp finds the reader gone', async () => {
+    // The program says `ready` last, or the signal could end it before it has a handler.
     const service = await build(`
       console.log = () => {};
       shutDownOnSignal(lock, { cleanUp: () => void process.stdout.write('total\\n') });

@@ -11,5 +11,6 @@ export async function disconnectCluster(client: Cluster): Promise<void> {
   client.disconnect();
   // This call joins the refresh in flight. Without one, it ends at once, because the client has no node left to ask.
   await new Promise((resolve) => client.refreshSlotsCache(resolve));
+  // Timers of equal length fire in order, and Node.js counts 0 ms as 1 ms, so those of ioredis fire before this one.
   await sleep(1);
 }
