@@ -8,6 +8,8 @@ import type { CallBudget } from './retries/CallBudget';
 export interface AcquireCall {
   readonly session: AcquireSession;
   readonly request: AcquireRequest;
+  /** The names of the request's keys in Redis, in sorted order. */
+  readonly redisKeys: readonly string[];
   /** Decides when the call gives up. */
   readonly budget: CallBudget;
   /** The call's entry in its local queue. Between attempts, the call is woken through this entry. */

@@ -56,7 +56,8 @@ async function releaseKey(
   const released = targets.map(([, holder]) => holder);
   const longestTtlMs = Math.max(...released.map(({ remainingMs }) => remainingMs ?? 0));
   const quorumLock = rounds.adopt({ keys: session.redisKeys([key]), token, formerTokens, longestTtlMs });
-  const { verdict, votes } = await rounds.release(quorumLock, 'none', null, longestTtlMs + REVOCATION_MARGIN_MS);
+  quorumLock.markForeign(longestTtlMs + REVOCATION_MARGIN_MS);
+  const { verdict, votes } = await rounds.release(quorumLock);
   if (verdict === 'no-quorum') {
     throw lockNoQuorumError(null, 'release', [key], session.masterSet, votes.masterVotes.map(toMasterReport));
   }

@@ -81,13 +81,20 @@ async function waitForNextPeriod(
   let delayMs = MARKER_POLL_MS / 2;
   for (;;) {
     const remainingMs = deadlineMs - performance.now();
-    if (remainingMs <= 0) throw alreadyRunError(null, key);
+    if (remainingMs <= 0) throw markerError(request);
     await sleep(Math.min(delayMs, remainingMs), null, { signal });
     const { isHeld, holders, permits } = await lock.inspect(key + RUN_MARKER_SUFFIX);
     // The markers of a semaphore with the same name do not concern a job that runs under a mutex.
     if (!isHeld || holders.length < (places ?? 1) || (places === null && permits !== undefined)) return;
     delayMs = Math.min(MARKER_POLL_MS, ...holders.map((holder) => holder.remainingMs ?? Infinity));
   }
+}
+
+/** With `--skip`, the message is only the reason that `--verbose` prints, so it gives no advice. */
+function markerError({ key, skipIfHeld }: RunRequest): Error {
+  const marker = `Its run marker is ${quoteKey(key + RUN_MARKER_SUFFIX)}`;
+  const advice = 'Use --skip to exit with 0 in this case, or a longer --timeout to wait for the next period';
+  return skipIfHeld ? alreadyRunError(null, key, marker) : alreadyRunError(null, key, marker, advice);
 }
 
 /** Opens the connections and acquires the lock. */

@@ -34,6 +34,8 @@ export async function runOperatorCommand(lock: RedisLock, request: OperatorReque
       const info = await lock.inspect(request.key);
       print(info, () => formatLockInfo(info, status.quorum));
       if (!info.isHeld) warnIfPrefixIsRepeated(lock, request.key);
+      // A monitor reads the JSON, and under cron, a line on stderr would be mailed after each of its checks.
+      if (!info.isHeld && !request.isJson) await warnIfRunMarker(lock, request.key);
       // Without replies from a quorum, "nobody holds it" could be wrong, so a script must not rely on the result.
       return status.masters.length - info.unanswered.length < status.quorum ? ExitCode.noQuorum : 0;
     }
@@ -75,14 +77,15 @@ async function refuseSeveralOwners(lock: RedisLock, key: string): Promise<void> 
 }
 
 /**
- * Someone who releases a job's lock probably wants the job to run again, which its run marker would silently prevent.
+ * Someone who inspects or releases a job's lock may want the job to run, which its run marker would silently prevent.
  */
 async function warnIfRunMarker(lock: RedisLock, key: string): Promise<void> {
   const marker = key + RUN_MARKER_SUFFIX;
   const info = await lock.inspect(marker).catch(() => null);
-  if (info?.isHeld !== true || info.holders.length === 0) return;
+  // A job with --places still runs while one of its markers is free, and releasing the others would repeat their runs.
+  if (info?.isHeld !== true || info.holders.length < (info.permits?.total ?? 1)) return;
   log(
-    'The job still counts as run in this period. ' +
-      `To let it run again, release ${quoteKey(marker)} as well, once the last run has stopped`,
+    `The job still counts as run in this period, because of its run marker ${quoteKey(marker)}. ` +
+      'To let it run again, release that marker once the last run has stopped',
   );
 }

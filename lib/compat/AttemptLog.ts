@@ -60,7 +60,8 @@ export class AttemptLog {
     if (this.#entries.push(entry) > this.#maxLength) void this.#entries.shift();
   }
 
-  async #statsOf({ votes, ...attempt }: AttemptResult): Promise<ExecutionStats> {
+  async #statsOf(attempt: AttemptResult): Promise<ExecutionStats> {
+    const { votes } = attempt;
     await votes?.waitForAll();
     const masterVotes = votes?.masterVotes ?? ('masterVotes' in attempt ? attempt.masterVotes : []);
     const cast = masterVotes.map(({ vote }) => vote);

@@ -2,8 +2,15 @@
  * Finds the lease that a `releaseLock` means. That call has only a key and a context, and may come from a request that
  * was refused, or whose lock has ended. It must not free the lock of the request that holds the key now.
  */
+import type { Validity } from '../quorum/QuorumLock';
 import { ShortLivedMap } from '../runtime/ShortLivedMap';
 import type { Lease } from './Lease';
+
+/** A service may leave any number of keys to expire, so only this many of the latest ones are remembered. */
+export const MAX_EXPIRED_LOCKS = 1_000;
+
+/** The methods that bind a lease never nest, so theirs is a `QuorumLease`, which has this property. */
+type BoundLease = Lease & { readonly expiredValidity?: Validity | null };
 
 /** What is known of the request behind a call. A field that is undefined says nothing about it. */
 export interface Caller {
@@ -24,10 +31,16 @@ export type Claim =
   | { readonly kind: 'own'; readonly lease: Lease };
 
 interface Binding {
-  readonly lease: Lease;
+  readonly lease: BoundLease;
   readonly caller: Caller;
   /** Whether a release was left out that may have been this holder's. No further one is then expected from it. */
   mayHaveReleased: boolean;
+}
+
+/** A lock that has expired before its `releaseLock`, while no call was waiting for the key. */
+interface ExpiredLock {
+  readonly caller: Caller;
+  readonly validity: Validity;
 }
 
 /** The holders of a key whose lock has ended before their `releaseLock`, and who look like the latest of them. */
@@ -44,6 +57,8 @@ interface KeyQueue {
 
 export class KeyBindings {
   readonly #byKey = new ShortLivedMap<string, Binding>();
+  /** The oldest comes first. */
+  readonly #expiredByKey = new Map<string, ExpiredLock>();
   /**
    * An overrun is forgotten with the local queue of its key. A program may leave a lock to expire on purpose, and the
    * late release that it never sends must not cost another request its release hours later.
@@ -54,7 +69,11 @@ export class KeyBindings {
   constructor(private readonly queueOf: (key: string) => KeyQueue | null) {}
 
   /** Lets {@link claim} find the lease. It replaces an earlier lease with the same key. */
-  bind(key: string, lease: Lease, caller: Caller): void {
+  bind(key: string, lease: BoundLease, caller: Caller): void {
+    // An expired lease is still bound if no timer has watched it.
+    const earlier = this.#byKey.get(key);
+    if (earlier !== undefined) this.#rememberIfExpired(key, earlier);
+    this.#countRecentExpiry(key);
     this.#byKey.set(key, { lease, caller, mayHaveReleased: false });
   }
 
@@ -68,7 +87,9 @@ export class KeyBindings {
     for (const key of lease.keys) {
       const binding = this.#byKey.get(key);
       if (binding?.lease !== lease) continue;
-      if (!binding.mayHaveReleased) this.#recordOverrun(key, binding.caller);
+      const queue = this.queueOf(key);
+      if (queue === null || queue.first === null) this.#rememberIfExpired(key, binding);
+      else if (!binding.mayHaveReleased) this.#recordOverrun(queue, binding.caller);
       this.#byKey.delete(key);
     }
   }
@@ -81,6 +102,7 @@ export class KeyBindings {
    * one release for each overrun ends that chain.
    */
   claim(key: string, caller: Caller): Claim {
+    this.#expiredByKey.delete(key);
     const mayBeLate = this.#takeOverrun(key, caller);
     const binding = this.#byKey.get(key);
     if (binding === undefined) return { kind: 'none' };
@@ -94,10 +116,33 @@ export class KeyBindings {
     return { kind: 'own', lease };
   }
 
-  /** If nobody waits when a lock ends, the key is not busy enough for a chain, and its lock may be a throttle. */
-  #recordOverrun(key: string, caller: Caller): void {
+  /**
+   * A lock that has ended in another way does not count. It was probably stuck, and the operator who has freed it must
+   * not find the key stuck again because a release was left out.
+   */
+  #rememberIfExpired(key: string, { lease, caller, mayHaveReleased }: Binding): void {
+    const validity = lease.expiredValidity ?? null;
+    if (validity === null || mayHaveReleased) return;
+    const [oldest = ''] = this.#expiredByKey.set(key, { caller, validity }).keys();
+    if (this.#expiredByKey.size > MAX_EXPIRED_LOCKS) this.#expiredByKey.delete(oldest);
+  }
+
+  /**
+   * Counts an expiry as an overrun if the key has been taken again within one TTL, because a burst may have arrived
+   * while the earlier holder is still working. After that time, the lock was more likely left to expire on purpose. A
+   * throttle does so in every period and never releases, so these overruns do not add up.
+   */
+  #countRecentExpiry(key: string): void {
+    const expired = this.#expiredByKey.get(key);
+    if (expired === undefined) return;
+    this.#expiredByKey.delete(key);
+    const { stopwatch, validityMs, ttlMs } = expired.validity;
+    const count = stopwatch.elapsedMs() < validityMs + ttlMs ? 1 : 0;
     const queue = this.queueOf(key);
-    if (queue === null || queue.first === null) return;
+    if (queue !== null) this.#overruns.set(queue, { caller: expired.caller, count });
+  }
+
+  #recordOverrun(queue: KeyQueue, caller: Caller): void {
     const earlier = this.#overruns.get(queue);
     const earlierCount = earlier !== undefined && lookAlike(caller, earlier.caller) ? earlier.count : 0;
     this.#overruns.set(queue, { caller, count: earlierCount + 1 });

@@ -33,7 +33,9 @@ export interface MasterOwner<Master> extends HandshakeOwner {
    * @throws MasterError if the admission has failed
    */
   admit(master: Master, server: ServerInfo, runScript: RunScript, signal: AbortSignal): Promise<string>;
-  /** The proof to send until then; undefined if the restart guard is off. */
+  /** See `Grace.isActive`. It is always false if there are several masters. */
+  isInGrace(): boolean;
+  /** The proof to send until the admission; undefined if the restart guard is off. */
   placeholderProof(): string | undefined;
   /** Reads the master's guard record again, and calls `updateProof` if it is still admitted. */
   rereadGuard(master: Master): Promise<void>;

@@ -6,8 +6,10 @@ import { LUA } from './scripts.generated';
 
 export const CHECK_LOCKS = defineScript(LUA.checkLocks);
 
-/** See the script. Any reply but `held` or `ended` counts as `missing`. */
-export type LockFate = 'held' | 'missing' | 'ended';
+/** See the script. Any other reply counts as `missing`. */
+const FATES = ['held', 'missing', 'revoked', 'ended'] as const;
+
+export type LockFate = (typeof FATES)[number];
 
 /** Returns the fate of each lock, in the order of `locks`. */
 export async function checkLocks(
@@ -17,5 +19,5 @@ export async function checkLocks(
   const keys = locks.map(({ key }) => key);
   const tokens = locks.map(({ token }) => token);
   const reply = asArray(await runScript(CHECK_LOCKS, keys, tokens));
-  return locks.map((_, index) => (reply[index] === 'held' || reply[index] === 'ended' ? reply[index] : 'missing'));
+  return locks.map((_, index) => FATES.find((fate) => fate === reply[index]) ?? 'missing');
 }

@@ -27,11 +27,12 @@ export async function startGrace(run: RunScript, previousServer: string, youngFo
   return typeof server === 'string' && typeof leftMs === 'number' ? { server, leftMs } : { server: '', leftMs: 0 };
 }
 
+/** Returns false if the grace period is over, and nothing was written. */
 export async function writeBack(
   run: RunScript,
   locks: readonly (StoredLock & { readonly ttlMs: number })[],
-): Promise<void> {
+): Promise<boolean> {
   const keys = locks.map(({ key }) => key);
   const args = locks.flatMap(({ token, ttlMs }) => [token, ttlMs]);
-  await run(WRITE_BACK, keys, args);
+  return (await run(WRITE_BACK, keys, args)) === 1;
 }

@@ -42,11 +42,18 @@ export interface ShutdownOptions {
  *
  * A step that fails is printed and makes the exit code 1, but cuts nothing short. The code is also 1 if stdout loses
  * its reader, or if a callback is still running at the exit. At the deadline, or at a Ctrl+C more than a second after
- * the first signal, the process prints what it was waiting for, and exits with 1.
+ * the first signal, the process prints what it was waiting for, aborts the signals of the leases of each lock that was
+ * passed, and exits with 1. Only their synchronous listeners still run. These can neither release those leases nor
+ * change the exit code, but one that calls `process.exit` keeps the remaining listeners from running.
  *
- * A script that has not closed its lock counts as cut off, and exits with 143, or with 130 after SIGINT, unless it has
- * set `process.exitCode`. Every program counts as a script unless it passes `stop`, runs a `campaign`, uses the
- * returned signal, or is part of a `node:cluster`.
+ * A script that has not closed each of its locks, even an unused one, counts as cut off. It exits with 143, or with 130
+ * after SIGINT, unless it has set `process.exitCode`. A lock that has no connections yet does not count, so configure
+ * it before you pass it. Every program counts as a script unless it passes `stop`, runs a `campaign`, uses the returned
+ * signal, or is part of a `node:cluster`.
+ *
+ * During the shutdown, a child process can keep writing to a stdout that it has inherited. That does not hold for a
+ * pipe on stderr, as after `2>&1`: Node.js makes it non-blocking at the first message or closed socket, and the child
+ * can then fail with `EAGAIN`.
  *
  * Further calls add to the same shutdown. The latest `cleanUp` runs first, and the latest `deadline` applies.
  *

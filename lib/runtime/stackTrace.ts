@@ -93,26 +93,20 @@ export class AwaiterSearch<Candidate extends Named> {
     // A trace that is taken earlier ends at such a function.
     await Promise.resolve();
     await Promise.resolve();
-    let found = this.#findInTrace(among ?? this.#groupRoots());
-    while (found.some(({ candidate }) => isGroup(candidate))) {
+    let members: readonly (Candidate | Group<Candidate>)[] = among ?? this.#groupRoots();
+    for (;;) {
+      let trace: string;
+      members.forEach(({ run }, index) => rename(run, `redlock:${index}:`));
+      try {
+        trace = completeTrace();
+      } finally {
+        for (const member of members) this.#resetName(member);
+      }
+      const found = findInTrace(trace, members);
+      if (!found.some(({ candidate }) => isGroup(candidate))) return found as readonly Awaiter<Candidate>[];
       const shown = [...new Set(found.map(({ candidate }) => candidate))];
-      found = this.#findInTrace(shown.flatMap((member) => (isGroup(member) ? [...member.members] : [member])));
+      members = shown.flatMap((member) => (isGroup(member) ? [...member.members] : [member]));
     }
-    return found as readonly Awaiter<Candidate>[];
-  }
-
-  #findInTrace<Member extends Candidate | Group<Candidate>>(members: readonly Member[]): readonly Awaiter<Member>[] {
-    let frames: readonly string[];
-    members.forEach(({ run }, index) => rename(run, `redlock:${index}:`));
-    try {
-      frames = completeTrace().split('\n');
-    } finally {
-      for (const member of members) this.#resetName(member);
-    }
-    return frames.flatMap((frame, position) => {
-      const candidate = members[Number(/redlock:(\d+):/.exec(frame)?.[1])];
-      return candidate === undefined ? [] : [{ candidate, awaitedAt: firstLocationAfter(frames, position) }];
-    });
   }
 
   #resetName(member: Candidate | Group<Candidate>): void {
@@ -150,6 +144,15 @@ export function isCalledByAbortSignalAny(): boolean {
 
 function rename(target: object, name: string): void {
   Object.defineProperty(target, 'name', { value: name, configurable: true });
+}
+
+/** @param members were named after their index while the trace was taken */
+function findInTrace<Member>(trace: string, members: readonly Member[]): readonly Awaiter<Member>[] {
+  const frames = trace.includes('redlock:') ? trace.split('\n') : [];
+  return frames.flatMap((frame, position) => {
+    const candidate = members[Number(/redlock:(\d+):/.exec(frame)?.[1])];
+    return candidate === undefined ? [] : [{ candidate, awaitedAt: firstLocationAfter(frames, position) }];
+  });
 }
 
 /** Skips the frames of built-in functions such as `Promise.all`, which have no line and column. */

@@ -6,16 +6,16 @@ import net from 'node:net';
 
 const SCRIPT_CALL = '\r\nevalsha\r\n';
 
-/** Both libraries take this for the success of an acquire or a release of one key. */
-const SUCCESS = ':1\r\n';
-
 /** Create it before the library connects. */
 export class InstantReplies {
   sentBytes = 0;
   readonly #connections: { readonly socket: net.Socket; unanswered: number }[] = [];
   readonly #immediates: (() => void)[] = [];
+  /** Both libraries take the number of keys for the success of an acquire or a release. */
+  readonly #success: string;
 
-  constructor() {
+  constructor(keyCount: number) {
+    this.#success = `:${keyCount}\r\n`;
     const { connect } = net;
     const connectAndRecord = (options: net.NetConnectOpts): net.Socket => {
       const socket = connect(options);
@@ -46,7 +46,7 @@ export class InstantReplies {
       const waiting = this.#connections.filter(({ unanswered }) => unanswered > 0);
       if (waiting.length === 0) return onIdle();
       for (const connection of waiting) {
-        const replies = Buffer.alloc(connection.unanswered * SUCCESS.length, SUCCESS);
+        const replies = Buffer.alloc(connection.unanswered * this.#success.length, this.#success);
         connection.unanswered = 0;
         connection.socket.emit('data', replies);
       }

@@ -82,6 +82,45 @@ export async function withLock(
   };
 }
 
+/** This library, through `withLock` on a list of keys. */
+export async function listOfKeys(masters: readonly Endpoint[], options: Options, length: number): Promise<Contender> {
+  const lock = await openLock(masters, THIS_VERSION, options);
+  const keysOf = (key: string): string[] => Array.from({ length }, (_, index) => `${key}/${index}`);
+  return {
+    name: 'this library',
+    pair: (key) => lock.mutex(keysOf(key), { ttl: TTL_MS }).withLock(({ signal }) => checkSignal(signal)),
+    close: () => lock.close('bench'),
+  };
+}
+
+/** This library, through a flight whose only caller computes the value. */
+export async function flight(masters: readonly Endpoint[], options: Options): Promise<Contender> {
+  const lock = await openLock(masters, THIS_VERSION, options);
+  const load = (await loadLibrary()).singleFlight(lock, { ttl: TTL_MS });
+  return {
+    name: 'this library',
+    pair: (key) => load(key, { get: () => undefined, compute: checkSignal }),
+    close: () => lock.close('bench'),
+  };
+}
+
+/** This library, through the drop-in class with its default retries. */
+export async function dropIn(
+  masters: readonly Endpoint[],
+  options: Options,
+  method: 'acquire' | 'using',
+): Promise<Contender> {
+  const redlock = new (await loadLibrary()).Redlock(await connectAll(masters), { options });
+  return {
+    name: 'this library',
+    pair:
+      method === 'using'
+        ? (key) => redlock.using([key], TTL_MS, checkSignal)
+        : async (key) => void (await (await redlock.acquire([key], TTL_MS)).release()),
+    close: () => redlock.quit(),
+  };
+}
+
 /** The `redlock` package by itself, with one ioredis client per master. */
 export function redlockAlone(masters: readonly Endpoint[]): Promise<Contender> {
   return redlockWith(masters, async (redlock, key) => {

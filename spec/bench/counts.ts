@@ -6,7 +6,16 @@ import type { CountedCall, Counts } from './countsProcess';
 import { endpointsOf } from './Endpoint';
 import { withMasters } from './withMasters';
 
-const CALLS: readonly CountedCall[] = ['tryAcquireLock', 'withLock', "redlock's acquire", "redlock's using"];
+const CALLS: readonly CountedCall[] = [
+  'tryAcquireLock',
+  'withLock',
+  'withLock on 10 keys',
+  'singleFlight',
+  "the drop-in's acquire",
+  "the drop-in's using",
+  "redlock's acquire",
+  "redlock's using",
+];
 const HEADINGS = ['masters', 'promises', 'clock readings', 'heap bytes', 'bytes sent', 'call'];
 
 /**

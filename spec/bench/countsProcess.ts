@@ -1,7 +1,7 @@
 /** A process that counts the cost of one kind of call, reports it, and exits. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { getHeapStatistics, promiseHooks } from 'node:v8';
-import { facade, redlockAlone, redlockUsing, THIS_VERSION, withLock } from './contenders';
+import { dropIn, facade, flight, listOfKeys, redlockAlone, redlockUsing, THIS_VERSION, withLock } from './contenders';
 import type { Endpoint } from './Endpoint';
 import { InstantReplies } from './InstantReplies';
 import { type Contender, LANES, median } from './measure';
@@ -15,6 +15,10 @@ const OPTIONS = { owner: 'worker/1234/1' };
 const CONTENDERS = {
   tryAcquireLock: (masters) => facade(masters, THIS_VERSION, OPTIONS),
   withLock: (masters) => withLock(masters, THIS_VERSION, OPTIONS),
+  'withLock on 10 keys': (masters) => listOfKeys(masters, OPTIONS, 10),
+  singleFlight: (masters) => flight(masters, OPTIONS),
+  "the drop-in's acquire": (masters) => dropIn(masters, OPTIONS, 'acquire'),
+  "the drop-in's using": (masters) => dropIn(masters, OPTIONS, 'using'),
   "redlock's acquire": redlockAlone,
   "redlock's using": redlockUsing,
 } satisfies Record<string, (masters: readonly Endpoint[]) => Promise<Contender>>;
@@ -23,7 +27,8 @@ export type CountedCall = keyof typeof CONTENDERS;
 
 export type Counts = Readonly<Record<'promises' | 'clockReadings' | 'heapBytes' | 'sentBytes', number>>;
 
-const replies = new InstantReplies();
+const [call, masters] = JSON.parse(process.argv[2] ?? '') as [CountedCall, readonly Endpoint[]];
+const replies = new InstantReplies(call === 'withLock on 10 keys' ? 10 : 1);
 let serial = 1_000_000;
 
 /** Runs bursts of locks, and returns the median growth of a counter for each lock. */
@@ -68,7 +73,6 @@ async function count(contender: Contender): Promise<Counts> {
   };
 }
 
-const [call, masters] = JSON.parse(process.argv[2] ?? '') as [CountedCall, readonly Endpoint[]];
 void CONTENDERS[call](masters)
   .then(count)
   .then((counts) => process.send?.(counts, () => process.exit()));

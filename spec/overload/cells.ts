@@ -27,6 +27,7 @@ export interface Cell {
     | 'a semaphore'
     | 'one distant master'
     | 'mostly renewals'
+    | 'a TTL of 1 s'
     | 'a TTL of 2 s'
     | 'slow replies after each'
     | 'slow replies throughout';
@@ -115,6 +116,11 @@ const SHORT_TTL_CELLS: readonly Cell[] = [1, 3].flatMap((masters) =>
     }),
   ),
 );
+
+/** The drop-in class waits 5 s for a single server, so its grants come too late for such a TTL before any times out. */
+export const LATE_GRANT_CELLS: readonly Cell[] = (['a TTL of 1 s', 'a TTL of 2 s'] as const).map((variant) => {
+  return { masters: 1, loadPercent: 60, event: hang(4_000, 1), caller: 'the drop-in class', variant };
+});
 
 /** These callers make single attempts, but repeat them during an outage. The drop-in class does so only on one server. */
 export const REPEATING_CELLS: readonly Cell[] = [

@@ -148,6 +148,7 @@ function loopCommands(fleet: Fleet, commandMs: number): void {
 function jobOf({ variant, event }: Cell, ownKey: string, random: Random): Job {
   if (variant === 'overlapping key lists') return { keys: [ownKey, POPULAR_KEY], holdMs: 2 };
   if (variant === 'ten contended keys') return { keys: [`accounts/${random.integer(1, 10)}`], holdMs: 10 };
+  if (variant === 'a TTL of 1 s') return { keys: [ownKey], holdMs: 0, ttlMs: 1_000 };
   if (variant === 'a TTL of 2 s') return { keys: [ownKey], holdMs: 0, ttlMs: 2_000 };
   if (variant === 'a semaphore') return { keys: ['pool'], holdMs: 10, permits: 10 };
   return { keys: [event.kind === 'slow holder' && random.chance(0.2) ? POPULAR_KEY : ownKey], holdMs: 0 };

@@ -2,6 +2,7 @@ import type { Client, HeldLease } from './Client';
 import { rangeOfVotingSlot } from './cluster/Cluster';
 import { DataLosses } from './DataLosses';
 import type { SimulatedProcess } from './environment/SimulatedProcess';
+import { FreedLockRun } from './FreedLockRun';
 import { HeldLockCalls } from './HeldLockCalls';
 import { IdlePeriods } from './IdlePeriods';
 import { MasterChanges } from './MasterChanges';
@@ -56,6 +57,8 @@ export class StepRunner {
       case 'force-release':
       case 'share-lock':
         return new HeldLockCalls(this.system).run(step);
+      case 'free-locks':
+        return new FreedLockRun(this.system, step).start();
       case 'cancel':
         return this.#cancel(step.nth);
       case 'release':

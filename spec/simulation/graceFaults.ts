@@ -4,6 +4,7 @@ import { Master } from '../../lib/master/Master';
 import type { DeliberateFault } from './deliberateFaults';
 import { acquire, later, oncePer, replace } from './faultTools';
 import { patchLua } from './patchLua';
+import { type Ending, PROGRAM_MS } from './schedule/freedLocks';
 import type { Step } from './schedule/Schedule';
 
 const ONE_MASTER = { masters: 1, settings: { clients: 2, doHoldersReturn: true } };
@@ -14,6 +15,12 @@ const FAILOVER: Step = { afterMs: 0, kind: 'replace-server', master: 0, isPromot
 const lateHolderAndRival = (afterMs: number): readonly Step[] => [
   { afterMs, kind: 'stall', client: 0, ms: 400 },
   acquire(1, { timeoutMs: 3000 }),
+];
+
+const freeLocksAndRestart = (ending: Ending): readonly Step[] => [
+  { afterMs: 0, kind: 'free-locks', client: 0, to: 1, endings: Array<Ending>(8).fill(ending), spreadMs: 1000 },
+  later(17_000, RESTART),
+  { afterMs: PROGRAM_MS, kind: 'end-faults', master: 0 },
 ];
 
 export const GRACE_FAULTS: readonly DeliberateFault[] = [
@@ -48,5 +55,19 @@ export const GRACE_FAULTS: readonly DeliberateFault[] = [
     ...ONE_MASTER,
     steps: [oncePer(0), RESTART, later(3000, oncePer(1))],
     inject: () => replace(RunMarkers.prototype, 'add', () => {}),
+  },
+  {
+    name: 'a release by value passes for a deletion',
+    leadsTo: ['false deletion'],
+    ...ONE_MASTER,
+    steps: freeLocksAndRestart('extend by value and release'),
+    rewrite: patchLua('checkLocks.lua', "if isRevoked(key, token) then return 'revoked' end", ''),
+  },
+  {
+    name: 'the expiry after a shortening by value passes for a deletion',
+    leadsTo: ['false deletion'],
+    ...ONE_MASTER,
+    steps: freeLocksAndRestart('shorten by value'),
+    rewrite: patchLua('extend.lua', "isForeign == '1'", 'false'),
   },
 ];

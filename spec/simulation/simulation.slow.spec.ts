@@ -17,6 +17,7 @@ describe('The library in a simulation with standalone masters', function () {
   itSurvivesMix('stalls', SEEDS);
   itSurvivesMix('slow quorum', SEEDS, SLOW_GRANTS);
   itSurvivesMix('moved names', SEEDS);
+  itSurvivesMix('freed locks', SEEDS / 2);
   // These schedules have twice as many clients, and all of them contend.
   itSurvivesMix('regions', 12);
   itSurvivesMix('deadlines', SEEDS / 2);

@@ -39,15 +39,15 @@ export class RestrictedServer {
 
   /**
    * Like ElastiCache Serverless: a cluster of one node, on which a script needs a key, and may use only the keys and
-   * channels of that key's slot. Redis itself checks the slots of a script that begins with `#!lua`.
+   * channels of that key's slot. Redis itself checks the slots of a script that begins with `#!lua`. INFO has no uptime
+   * for scripts.
    *
    * @param forbidden the commands that scripts may not call, in lower case
    */
   static async sameSlot(forbidden: readonly string[] = []): Promise<RestrictedServer> {
     const check = `
-      if string.find(' ${forbidden.join(' ')} ', ' ' .. name .. ' ', 1, true) then
-        return { err = 'ERR This Redis command is not allowed from script' }
-      end
+      ${forbid(forbidden)}
+      ${hideFromInfo('uptime_in_%a+')}
       local slotCheck = name == 'publish' and server.pcall('exists', first)
       return type(slotCheck) == 'table' and slotCheck`;
     const standIn = await RestrictedServer.#start(await startOneNodeCluster(), {
@@ -66,30 +66,33 @@ export class RestrictedServer {
 
   /** Like Dragonfly: a script may use only its declared keys, unless its first line has a flag. INFO has no run id. */
   static async declaredKeys(): Promise<RestrictedServer> {
-    const check = `
-      if string.find(' time info scan publish pubsub ', ' ' .. name .. ' ', 1, true) then return nil end
+    const keyCheck = `
+      if string.find(' time scan publish pubsub ', ' ' .. name .. ' ', 1, true) then return nil end
       for _, key in ipairs(KEYS) do
         if key == first then return nil end
       end
       return { err = 'ERR script tried accessing undeclared key' }`;
     const infoWithoutRunId = "return (string.gsub(redis.call('info', unpack(ARGV)), 'run_id:%w+\\r\\n', ''))";
     return RestrictedServer.#start(await RedisServer.start(), {
-      script: ({ source }) =>
-        /^\s*--!df flags=\S*allow-undeclared-keys/.test(source) ? source : withCommandCheck(check, source),
+      script({ source }) {
+        const hasFlag = /^\s*--!df flags=\S*allow-undeclared-keys/.test(source);
+        return withCommandCheck(hideFromInfo('run_id') + (hasFlag ? '' : keyCheck), source);
+      },
       command: (name, args) => (name === 'INFO' ? ['EVAL', infoWithoutRunId, 0, ...args] : null),
     });
   }
 
   /**
    * Like Redis Enterprise with two shards behind one address. A script runs on the shard of its declared keys, and
-   * looks for any other key there too, without an error. Each shard is a database of the real server.
+   * looks for any other key there too, without an error. It may not call INFO. Each shard is a database of the real
+   * server.
    */
   static async sharded(): Promise<RestrictedServer> {
     return RestrictedServer.#start(await RedisServer.start(), {
       script({ source, keys }) {
         const [slot = 0, ...otherSlots] = new Set(keys.map(slotOf));
         if (otherSlots.length > 0) return new Error("CROSSSLOT Keys in request don't hash to the same slot");
-        return `redis.call('select', ${slot < 8192 ? 0 : 1})\n${source}`;
+        return `redis.call('select', ${slot < 8192 ? 0 : 1})\n${withCommandCheck(forbid(['info']), source)}`;
       },
     });
   }
@@ -166,10 +169,23 @@ function failWith(message: string): Words {
   return ['EVAL', 'return redis.error_reply(ARGV[1])', 0, message];
 }
 
+/** Returns a part of a check that rejects these commands. */
+function forbid(names: readonly string[]): string {
+  return `if string.find(' ${names.join(' ')} ', ' ' .. name .. ' ', 1, true) then
+    return { err = 'ERR This Redis command is not allowed from script' }
+  end`;
+}
+
+/** Returns a part of a check that answers INFO without the fields whose names match a Lua pattern. */
+function hideFromInfo(field: string): string {
+  return `if name == 'info' then return (string.gsub(server.call('info', first), '${field}:%w+\\r\\n', '')) end`;
+}
+
 /**
  * Makes a script submit each of its commands to a check.
  *
- * @param check Lua that sees the command's `name` and `first` argument, and returns an error reply to reject it
+ * @param check Lua that sees the command's `name` and `first` argument, and may return a reply in its place, such as
+ *   an error
  */
 function withCommandCheck(check: string, source: string): string {
   return `local server = redis
@@ -177,9 +193,9 @@ local function check(name, first) ${check} end
 local redis = setmetatable({
   pcall = function(...) return check(...) or server.pcall(...) end,
   call = function(...)
-    local failure = check(...)
-    if failure then error(failure) end
-    return server.call(...)
+    local reply = check(...)
+    if type(reply) == 'table' then error(reply) end
+    return reply or server.call(...)
   end,
 }, { __index = server })
 ${source}`;

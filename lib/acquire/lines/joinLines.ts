@@ -6,10 +6,10 @@ import { LinePlace } from './LinePlace';
  *
  * @returns null if the call needs no place, because its local queue already orders it, or because it may not wait
  */
-export function joinLines({ session, request, budget, waiter }: AcquireCall): LinePlace | null {
+export function joinLines({ session, request, redisKeys, budget, waiter }: AcquireCall): LinePlace | null {
   const { joinsLineForOneKey = false, holderClaimMs } = request.waitPolicy;
   if (request.keys.length === 1 && !joinsLineForOneKey) return null;
   if (!budget.canRetry) return null;
-  const lines = session.localQueues.keyLines.linesFor(session.redisKeys(request.keys), budget.options.retryTimeoutMs);
+  const lines = session.localQueues.keyLines.linesFor(redisKeys, budget.options.retryTimeoutMs);
   return new LinePlace(lines, waiter, budget.createdMs, holderClaimMs);
 }

@@ -8,7 +8,7 @@ import type { ServerConnection } from '../ServerConnection';
 import { concernsOneKey, handlingOf, isKeySpecific, type MasterError, notAdmittedError } from '../../protocol/errors';
 import type { MasterState } from '../MasterState';
 import { type DueOrphan, OrphanedLocks, remainingKeepMs } from './OrphanedLocks';
-import { DELETE_ORPHAN } from '../../protocol/release';
+import { DELETE_ORPHAN, encodeDeleteOrphan } from '../../protocol/release';
 
 /** The most deletions per round trip. A long pipeline would make the votes behind it time out. */
 const BATCH_SIZE = 128;
@@ -182,7 +182,7 @@ export class OrphanCleaner {
       const reply = await this.connection.run({
         script: DELETE_ORPHAN,
         numKeys: orphan.keys.length,
-        args: [...orphan.keys, orphan.token, ...(keepMs > 0 ? [keepMs] : [])],
+        args: [...orphan.keys, ...encodeDeleteOrphan(orphan.token, keepMs, orphan.source.revokeForMs)],
         proof: this.master.admissionProof,
         isUrgent,
         isWanted: () => true,

@@ -16,6 +16,7 @@ export interface OrphanSource {
   readonly createdAtMs: number;
   readonly longestTtlMs: number;
   readonly keptUntilMs: number;
+  readonly revokeForMs: number | undefined;
   readonly wasRetried: boolean;
   readonly isReleasedEverywhere: boolean;
   stateOn(index: number): 'pending' | 'held' | 'absent' | 'unknown';

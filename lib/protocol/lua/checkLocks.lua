@@ -11,7 +11,8 @@
   Reply, with one element for each key:
     'held'       the key has the token
     'missing'    it lacks the token, which the master may have lost or never had
-    'ended'      the lock was released by force, or the key has a later holder or other data
+    'revoked'    another process has released the lock, by force or by its value, or has shortened it before it ended
+    'ended'      the key has a later holder or other data
 
   docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
@@ -49,11 +50,12 @@ end
 local keys = {}
 
 local function fateOf(key, token)
-  if isRevoked(key, token) then return 'ended' end
+  if isRevoked(key, token) then return 'revoked' end
   keys[key] = keys[key] or { list = readList(key) }
   local known = keys[key]
+  if known.list and hasLiveToken(known.list, token) then return 'held' end
+  if redis.pcall('exists', recordKey(key, SHORTENING_INFIX, token)) == 1 then return 'revoked' end
   if not known.list then return 'ended' end
-  if hasLiveToken(known.list, token) then return 'held' end
 
   known.latest = known.latest or latestAcquires(known.list)
   local rivalAt = isReaderToken(token) and known.latest.exclusive or known.latest.any

@@ -6,6 +6,7 @@
 
   ARGV[1]  lock token
   ARGV[2]  after a release with keepFor, how many ms the token may stay. It is then shortened, and not removed
+  ARGV[3]  to revoke the token, for how long at least, in ms (see lib/removeAndRevoke.lua); otherwise absent
   Last     admission proof
 
   Replies:
@@ -18,7 +19,7 @@ include('requireAdmissionToRelease')
 include('removeToken')
 include('reserve')
 
-local ourTokens, keepMs = { ARGV[1] }, tonumber(ARGV[2] or '')
+local ourTokens, keepMs, revokeForMs = { ARGV[1] }, tonumber(ARGV[2] or ''), tonumber(ARGV[3] or '')
 
 if keepMs then
   include('findLock')
@@ -45,9 +46,15 @@ if copyDeadline then
   writeTombstones(KEYS, ourTokens, string.sub(admission, 1, INCARNATION_LENGTH), copyDeadline)
 end
 
+local remove = removeToken
+if revokeForMs then
+  include('removeAndRevoke')
+  remove = removeAndRevoke
+end
+
 local removedCount = 0
 for _, key in ipairs(KEYS) do
-  if removeToken(key, ourTokens) then
+  if remove(key, ourTokens, revokeForMs) then
     removedCount = removedCount + 1
     if redis.call('exists', key) == 0 then reserveForNextWaiter(key) end
   end

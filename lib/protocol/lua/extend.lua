@@ -15,7 +15,8 @@
   ARGV[3]   '1' if the caller's lease is still valid
   ARGV[4]   '1' to notify the first waiter if the lock now expires sooner
   ARGV[5]   the longest remaining time in ms that the new TTL may replace; empty for any
-  ARGV[6..] previous tokens of the lock
+  ARGV[6]   '1' to record a shortening for another process that may have a lease (see lib/revocations.lua)
+  ARGV[7..] previous tokens of the lock
   Last      admission proof
 
   Replies, with n for the number of keys:
@@ -30,9 +31,9 @@
 include('admissionProof')
 
 local token, requestedTtlMs, isLeaseValid, shouldNotify = ARGV[1], tonumber(ARGV[2]), ARGV[3], ARGV[4]
-local maxReplacedMs = tonumber(ARGV[5] or '')
+local maxReplacedMs, isForeign = tonumber(ARGV[5] or ''), ARGV[6]
 local ourTokens = { token }
-for i = 6, #ARGV do table.insert(ourTokens, ARGV[i]) end
+for i = 7, #ARGV do table.insert(ourTokens, ARGV[i]) end
 
 -- A master that is not admitted may still have the lock, for example after a restart with persistence. While the lease
 -- is valid, nobody else can hold the lock, so finding the token is enough. After that, the token may be stale: the
@@ -101,6 +102,11 @@ for i = 1, #KEYS do
     -- until the first write of a script, so the write succeeds now.
     local secondFailure = (others or redis.pcall('get', key) ~= token) and writeToken(key, others, ttlMs)
     if secondFailure then return secondFailure end
+  end
+
+  if isForeign == '1' and remainingMs > ttlMs then
+    include('writeRecord')
+    writeRecord(key, SHORTENING_INFIX, token, remainingMs)
   end
 
   -- The first waiter sleeps until the expiry that it was told. Other readers may keep the key for as long as before.

@@ -6,7 +6,8 @@
   ARGV[1]  SCAN cursor
   ARGV[2]  key pattern
   ARGV[3]  roughly how many keys to examine; empty if the client has run SCAN itself, because scripts may not. ARGV[1]
-           is then the next cursor, and the keys that it found follow from ARGV[4] on
+           is then the next cursor, and the keys that it found follow from ARGV[5] on
+  ARGV[4]  the only type of key to examine, or empty for all types
   Last     admission proof
 
   Replies:
@@ -23,12 +24,14 @@ include('collectTokens')
 -- keys may be in hash slots that this script cannot read.
 local guardedPrefix = ''
 
-local cursor, pattern, count = ARGV[1], ARGV[2], ARGV[3]
+local cursor, pattern, count, keyType = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 local page = { cursor, {} }
 if count == '' then
-  for i = 4, #ARGV do table.insert(page[2], ARGV[i]) end
-else
+  for i = 5, #ARGV do table.insert(page[2], ARGV[i]) end
+elseif keyType == '' then
   page = redis.call('scan', cursor, 'MATCH', hashTag .. pattern, 'COUNT', count)
+else
+  page = redis.call('scan', cursor, 'MATCH', hashTag .. pattern, 'COUNT', count, 'TYPE', keyType)
 end
 
 local found = {}

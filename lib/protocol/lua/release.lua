@@ -8,7 +8,7 @@
   Only to put the caller back into the queue after a failed attempt (otherwise empty or absent):
   ARGV[3]   the caller's wait time (see lib/waitTime.lua)
   ARGV[4]   how long its queue entry stays valid without another attempt, in ms
-  ARGV[5]   to revoke the tokens, for how long at least, in ms; otherwise empty or absent
+  ARGV[5]   to revoke the tokens, for how long at least, in ms (see lib/removeAndRevoke.lua); otherwise empty or absent
   ARGV[6..] previous tokens of the lock, which a master still has if it missed an adoption
   Last      admission proof
 
@@ -31,22 +31,21 @@ if copyDeadline then
   writeTombstones(KEYS, ourTokens, string.sub(admission, 1, INCARNATION_LENGTH), copyDeadline)
 end
 
+local remove = removeToken
+if revokeForMs and revokeForMs ~= '' then
+  include('removeAndRevoke')
+  remove = function(key) return removeAndRevoke(key, ourTokens, tonumber(revokeForMs)) end
+end
+
 local removedCount, deletedCount = 0, 0
 for i = 1, #KEYS do
   local key = KEYS[i]
-  local revocationMs = revokeForMs and revokeForMs ~= ''
-    and math.max(tonumber(redis.pcall('pttl', key)) or 0, tonumber(revokeForMs))
-  local wasRemoved, wasDeleted = removeToken(key, ourTokens)
+  local wasRemoved, wasDeleted = remove(key, ourTokens)
   if wasRemoved then removedCount = removedCount + 1 end
   if wasDeleted then deletedCount = deletedCount + 1 end
   if wasRemoved and (permitCountOf(token) or 0) > MAX_PERMITS_WITHOUT_HINTS then
     include('permitHints')
     hintFreePermit(key)
-  end
-  -- This follows the deletion, because a master that has reached maxmemory accepts SET only after another write.
-  if revocationMs then
-    include('revocations')
-    revoke(key, ourTokens, revocationMs)
   end
 end
 

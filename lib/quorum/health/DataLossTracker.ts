@@ -1,6 +1,6 @@
 /** Detects when so many masters have lost data that held locks may be gone. */
 
-import type { Master } from '../../master/Master';
+import type { Candidate, Master } from '../../master/Master';
 import { withoutDigest } from '../../master/MasterState';
 
 /**
@@ -12,10 +12,15 @@ export class DataLossTracker {
   /** For each master, a value that changes whenever it may have lost data, as of its last admission. */
   readonly #dataIdentities = new Map<Master, string>();
   /** The masters that have lost data since the leases were last verified. */
-  readonly #mastersWithLoss = new Set<Master>();
+  readonly #mastersWithLoss = new Set<Candidate>();
 
   /** @param toleratedLosses how many masters can lose their data without putting a held lock at risk */
   constructor(private readonly toleratedLosses: number) {}
+
+  /** Records a loss that neither a proof nor a run id shows, as when a single master was promoted without a restart. */
+  recordLoss(master: Candidate): void {
+    this.#mastersWithLoss.add(master);
+  }
 
   /** Records that a master is admitted, and returns whether held locks should be verified now. */
   recordAdmission(master: Master): boolean {

@@ -1,6 +1,7 @@
 /** The order of a shutdown, its signals and its deadline. */
 import type { Server } from 'node:http';
 import { isMainThread } from 'node:worker_threads';
+import { abortLeasesForExit } from '../../api/addOns';
 import type { Lock } from '../../api/Lock';
 import { InFlight } from '../../runtime/InFlight';
 import { settlesWithin } from '../../runtime/sleep';
@@ -203,6 +204,11 @@ export class Shutdown {
     console.error(
       `The shutdown ${reason} while waiting for ${[...names].join(', ')}. ${describeLocksInUse(this.#locks)}`,
     );
+    // An abort listener that was written for a lost lock may call `process.exit(0)`, which must not report a success.
+    // Bun 1.2 ignores a change of `process.exitCode` at this point.
+    process.on('exit', (code) => code === 1 || process.exit(1));
+    // A child process that was started with a lease's signal would otherwise go on writing beside the next holder.
+    abortLeasesForExit(this.#locks);
     process.exit(1);
   }
 }

@@ -1,5 +1,5 @@
 /** Tells a shutdown which locks the process still holds or awaits. */
-import { closeCountOf, isLeftOpen, isOpening, statusOf, waitForCalls } from '../../api/addOns';
+import { closeCountOf, hasBeenUsed, isLeftOpen, isOpening, statusOf, waitForCalls } from '../../api/addOns';
 import type { Lock } from '../../api/Lock';
 import { quoteKeys } from '../../contract/printable';
 import { nextTurn } from '../../runtime/nextTurn';
@@ -48,12 +48,15 @@ export function areInUse(locks: ReadonlySet<Lock>): boolean {
 /**
  * Returns a function that tells whether the program has left a lock open. Call this just before the shutdown closes
  * each lock once. A script whose last holder outlasts that moment makes a further call when it has finished. On a lock
- * without a holder, such a call only follows the error with which the shutdown has ended the script's wait.
+ * without a holder, such a call only follows the error with which the shutdown has ended the script's wait. But
+ * nothing has waited for an unused lock, so the script closes that when the holder of another has finished.
  */
 export function watchOpenLocks(locks: ReadonlySet<Lock>): () => boolean {
+  const hasHolder = (lock: Lock): boolean => statusOf(lock).held > 0;
   const checks = [...locks].filter(isLeftOpen).map((lock) => {
-    const [hasHolder, countAfterDrain] = [statusOf(lock).held > 0, closeCountOf(lock) + 1];
-    return (): boolean => !hasHolder || closeCountOf(lock) <= countAfterDrain;
+    const isAtWork = hasBeenUsed(lock) ? hasHolder(lock) : [...locks].some(hasHolder);
+    const countAfterDrain = closeCountOf(lock) + 1;
+    return (): boolean => !isAtWork || closeCountOf(lock) <= countAfterDrain;
   });
   return () => checks.some((isOpen) => isOpen());
 }

@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { freePort } from '../../support/freePort';
 import { RedisServer } from '../../support/RedisServer';
-import { useCommand } from '../../support/command';
+import { REDLOCK, useCommand } from '../../support/command';
 
 describe('The redlock command without a terminal', function () {
   this.timeout(300_000);
@@ -35,6 +35,41 @@ describe('The redlock command without a terminal', function () {
     const { code, errors } = await start(job('digest', '--once-per', '30m')).ended;
     expect(code).to.equal(0);
     expect(errors).to.match(/^redlock: The job "digest" .* 7\d\d minutes.*"digest redlock:once".*--force.*\n$/);
+  });
+
+  it('names the run marker with --verbose and in inspect', async () => {
+    const errorsOf = async (...args: readonly string[]): Promise<string> => (await start(args).ended).errors;
+    await start(job('backup', '--once-per', '12h')).ended;
+    const { code, output, errors } = await start(job('backup', '--once-per', '12h', '--verbose')).ended;
+
+    expect([code, output]).to.deep.equal([0, '']);
+    expect(errors).to.match(/^redlock: Skipped: .*already run.*"backup redlock:once"[^-\n]*$/m);
+    expect(await errorsOf('run', 'backup', '--once-per', '12h', '--', 'true')).to.match(/redlock:once".*--skip/);
+    expect(await errorsOf('inspect', 'backup')).to.include('run marker "backup redlock:once"');
+    expect(await errorsOf('inspect', 'backup', '--json'), 'a monitor under cron').to.equal('');
+    await start(['release', 'backup redlock:once', '--force']).ended;
+    expect(await errorsOf('inspect', 'backup')).to.equal('');
+  });
+
+  it('names the holder, and no run marker, while the job is running', async () => {
+    const redlock = (words: string): string => `"$@" ${words} 2>&1`;
+    const script = [redlock('run sync --skip --verbose -- echo twice'), redlock('inspect sync')].join(';');
+    const { output } = await start(['run', 'sync', '--once-per', '12h', '--', 'sh', '-c', script, 'sh', ...REDLOCK])
+      .ended;
+
+    expect(output).to.match(/Skipped: .*"sync".* held by /);
+    expect(output)
+      .to.include('"sync" is held')
+      .and.not.match(/^twice|redlock:once/m);
+  });
+
+  it('names the run markers of a job with --places in inspect only when none is left', async () => {
+    const isNamedAfterRun = async (): Promise<boolean> => {
+      await start(job('shards', '--places', '2', '--once-per', '12h')).ended;
+      return (await start(['inspect', 'shards']).ended).errors.includes('"shards redlock:once"');
+    };
+
+    expect([await isNamedAfterRun(), await isNamedAfterRun()]).to.deep.equal([false, true]);
   });
 
   it('prints nothing if it skips the job while a master is down, and reports that master if it runs the job', async () => {

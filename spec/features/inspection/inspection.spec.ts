@@ -126,6 +126,18 @@ for (const size of [1, 3]) {
         .and.not.to.include('plain');
     });
 
+    it("causes no errors when it lists the locks among the application's hashes @real-masters", async () => {
+      const lock = await open('operator');
+      await acquireOnAll(lock, 'key');
+      for (const master of masters) {
+        await master.command('HSET', 'session', 'user', 17);
+        await master.command('CONFIG', 'RESETSTAT');
+      }
+
+      expect((await lock.list()).map(({ key }) => key)).to.eql(['key']);
+      for (const master of masters) expect(await master.command('INFO', 'errorstats')).not.to.include('WRONGTYPE');
+    });
+
     it('lists 1000 keys if there are more, even if some disappear before they are inspected', async () => {
       const lock = await open('operator');
       // Every fifth key is invalid UTF-8, so it cannot be inspected, just like a lock that expired after the scan.

@@ -13,9 +13,9 @@ describe('An open that times out after masters have answered', () => {
   // A fixed delay would not reliably let the time run out between the handshake and the admission.
   beforeEach('hold the replies of each master after its handshake', () => {
     const admit = stub(Admission.prototype, 'admit');
-    admit.callsFake(function (this: Admission, master, ...rest) {
-      proxies.find(({ port }) => master.address.endsWith(`:${port}`))?.hold('down');
-      return admit.wrappedMethod.call(this, master, ...rest);
+    admit.callsFake(function (this: Admission, context) {
+      proxies.find(({ port }) => context.master.address.endsWith(`:${port}`))?.hold('down');
+      return admit.wrappedMethod.call(this, context);
     });
   });
   afterEach(() => restore());

@@ -125,7 +125,9 @@ describe('The memory:// server at the limits of the scripts', () => {
         [LONG / 8, Infinity],
       ] as const) {
         const request = { keys: ['key'], token, ttlMs, maxReplacedMs, previousTokens: [previous] };
-        expect(await run(extendCall({ ...request, isLeaseValid: true, isNotifying: true }))).to.eql([1, 1]);
+        expect(await run(extendCall({ ...request, isLeaseValid: true, isForeign: false, isNotifying: true }))).to.eql([
+          1, 1,
+        ]);
         expectSame(...(await run(readKeyCall('key', 0))), `${ttlMs} ms in place of at most ${maxReplacedMs}`);
       }
     });
@@ -166,7 +168,7 @@ describe('The memory:// server at the limits of the scripts', () => {
     const keys = [...characters, ...characters.flatMap((first) => characters.map((second) => first + second)), 'abcab'];
     for (const key of keys) await run(attempt(newToken(), { keys: [key] }));
     const compare = async (pattern: string): Promise<void> => {
-      const replies = await run(readLocksCall('0', pattern, 10_000));
+      const replies = await run(readLocksCall('0', { pattern }, 10_000));
       const [expected, actual] = replies.map((reply) => decodeStoredLocks(reply[2]).map(({ key }) => key));
       expect(actual?.sort(), pattern).to.eql(expected?.sort());
     };

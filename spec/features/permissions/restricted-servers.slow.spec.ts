@@ -10,6 +10,7 @@ import { untilReady } from '../../support/readiness';
 import { RedisServer } from '../../support/RedisServer';
 import { RestrictedServer, startOneNodeCluster } from '../../support/RestrictedServer';
 import { until } from '../../support/until';
+import { useYoungServers } from '../../support/youngServers';
 
 interface Server {
   readonly host: string;
@@ -76,6 +77,16 @@ describe('A server that restricts scripts', () => {
     });
   }
 
+  it("to commands other than SCAN lists the locks without reading the application's hashes", async () => {
+    const [server] = (await start(1, strictest)) as [RestrictedServer];
+    const lock = await open(configOf([server], '{locks}'));
+    await lock.acquireLock(null, 'key', LONG);
+    await server.backend.command('HSET', '{locks}session', 'user', 17);
+
+    expect((await lock.list()).map(({ key }) => key)).to.eql(['key']);
+    expect(await server.backend.command('INFO', 'errorstats')).not.to.include('WRONGTYPE');
+  });
+
   it('to one slot supports every kind of lock over a cluster connection, without a prefix', async () => {
     const [server] = await start(1, strictest);
     const { options } = configOf([], '');
@@ -95,6 +106,37 @@ describe('A server that restricts scripts', () => {
     expect(await lock.mutex('key').tryAcquire()).to.equal(null);
     await until(() => isOn(servers[0]), 'the lock has been copied', LONG);
     await untilReady(lock, LONG);
+  });
+
+  describe('and has just been started', () => {
+    useYoungServers();
+
+    /** The guard record may have a hash tag, and each shard of a stand-in is a database. */
+    const HAS_GRACE_END = `
+      for db = 0, 1 do
+        redis.pcall('select', db)
+        for _, key in ipairs(redis.call('keys', '*guard*')) do
+          if redis.call('hexists', key, 'graceEnd') == 1 then return 1 end
+        end
+      end`;
+
+    async function startsGracePeriod(server: Server, backend: RedisServer): Promise<boolean> {
+      await open(configOf([server], '{locks}'));
+      return (await backend.command('EVAL', HAS_GRACE_END, 0)) === 1;
+    }
+
+    for (const [title, startOne] of [
+      ['no uptime', sameSlot],
+      ['no run id', () => RestrictedServer.declaredKeys()],
+      ['no INFO', sharded],
+    ] as const) {
+      it(`has no grace period if its scripts get ${title}, unlike the server behind it`, async () => {
+        const [server = expect.fail('there is no server')] = await start(1, startOne);
+
+        expect(await startsGracePeriod(server, server.backend)).to.equal(false);
+        expect(await startsGracePeriod(server.backend, server.backend)).to.equal(true);
+      });
+    }
   });
 
   describe('without a hash tag in the prefix', () => {

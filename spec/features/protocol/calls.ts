@@ -12,7 +12,13 @@ import { startGrace, writeBack } from '../../../lib/protocol/grace';
 import { PROBE_WRITES } from '../../../lib/protocol/probeWrites';
 import { type PermitLookup, readKey } from '../../../lib/protocol/readKey';
 import { type LockSource, readLocks } from '../../../lib/protocol/readLocks';
-import { DELETE_ORPHAN, encodeRelease, RELEASE, type ReleaseRequest } from '../../../lib/protocol/release';
+import {
+  DELETE_ORPHAN,
+  encodeDeleteOrphan,
+  encodeRelease,
+  RELEASE,
+  type ReleaseRequest,
+} from '../../../lib/protocol/release';
 import { REPAIR } from '../../../lib/protocol/repair';
 import { checkLocks } from '../../../lib/protocol/checkLocks';
 import { encodeVerify, VERIFY } from '../../../lib/protocol/verify';
@@ -112,8 +118,8 @@ export function repairCall(keys: readonly string[], token: string, ttlMs: number
   return { script: REPAIR, keys, args: [token, ttlMs], proof: '' };
 }
 
-export function deleteOrphanCall(keys: readonly string[], token: string, keepMs?: number): ScriptCall {
-  return { script: DELETE_ORPHAN, keys, args: keepMs === undefined ? [token] : [token, keepMs], proof: '' };
+export function deleteOrphanCall(keys: readonly string[], token: string, keepMs = 0, revokeForMs?: number): ScriptCall {
+  return { script: DELETE_ORPHAN, keys, args: encodeDeleteOrphan(token, keepMs, revokeForMs), proof: '' };
 }
 
 export function probeWritesCall(key: string): ScriptCall {

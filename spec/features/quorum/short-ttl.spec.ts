@@ -28,7 +28,7 @@ describe("A master that replies after the lock's TTL", () => {
     }
   });
 
-  // A timeout would count towards the throttle, so one caller's short TTL would hold back the calls of all others.
+  // A timeout starts the throttle whatever the TTL, so one caller's tiny TTL would hold back the calls of all others.
   it('has not timed out if the TTL is shorter than node_timeout, so the round counts as late', async () => {
     const lock = await locks.open({ connections: addressesOf(proxies), options: { node_timeout: LONG } });
     for (const proxy of proxies.slice(1)) proxy.hold('down');

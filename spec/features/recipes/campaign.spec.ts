@@ -211,4 +211,14 @@ describe('A campaign', () => {
       'NOT_OPENED',
     );
   });
+
+  it('returns without leading if it is called while close waits for a holder', async () => {
+    const lock = locks.create(config());
+    const job = await lock.mutex('job').acquire();
+    const closed = lock.close({ drain: LONG });
+    await campaign(lock.mutex('leader'), () => expect.fail('it leads'));
+
+    expect((await job.release()).kind).to.equal('released');
+    await closed;
+  });
 });

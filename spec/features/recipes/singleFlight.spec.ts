@@ -150,6 +150,19 @@ describe('singleFlight', () => {
     expect([countAtAbort, await first, await second]).to.deep.equal([1, 1, 2]);
   });
 
+  it('keeps the lock after close until a computation ends that ignores its signal', async () => {
+    const [leaving, staying] = [host(), host()];
+    const first = singleFlight(leaving)('key', cache.flight);
+    const computation = await cache.computation(0);
+    const second = singleFlight(staying)('key', { ...cache.flight, compute: () => 2, timeout: LONG });
+    await untilWaiting(staying);
+    // This timer is due before the half second of `close`, so it fires first even on a busy machine.
+    setTimeout(() => computation.finish(1), 300);
+    await leaving.close();
+
+    expect([await first, await second]).to.deep.equal([1, 1]);
+  });
+
   it('ends a wait with CLOSED', async () => {
     await host().mutex('key/flight').acquire({ ttl: LONG });
     const lock = host();

@@ -1,8 +1,8 @@
 /** The grace period on real servers. `spec/unit/admission/Grace.spec.ts` has its rules, in virtual time. */
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
-import { oncePer, type RedisLock, Redlock } from '../../../lib';
-import { GRACE_MS, GUARD_KEY } from '../../../lib/protocol/constants';
+import { type Lease, oncePer, type RedisLock, Redlock } from '../../../lib';
+import { GRACE_MS, GUARD_KEY, RUN_MARKER_SUFFIX } from '../../../lib/protocol/constants';
 import { cut, serverAt, useServerProxies, useServers } from '../../support/admission';
 import { addressesOf, GENEROUS_TIMEOUTS, LONG, useLocks } from '../../support/locks';
 import { RedisServer } from '../../support/RedisServer';
@@ -49,6 +49,23 @@ describe('A single master that loses its locks', () => {
     } finally {
       await redlock.quit();
     }
+  });
+
+  it('gets only the renewed locks and the run markers back from a process whose locks are freed with DEL', async () => {
+    const server = serverAt(servers, 0);
+    // The checks come every second with this guard.
+    const holder = await locks.open({ connections: addressesOf([server]), options: { restart_guard: 10_000 } });
+    const acquire = (key: string): Promise<Lease> => holder.acquireLease(null, key, LONG);
+    const deleted = await Promise.all(['first', 'second'].map(acquire));
+    await server.command('DEL', 'first', 'second');
+    await until(() => deleted.every((lease) => !lease.isValid()), 'the holder has noticed both deletions');
+    await acquire('plain');
+    await holder.mutex('renewed').acquire();
+    await oncePer(holder.mutex('job'), LONG, () => {});
+    await server.restartEmpty();
+
+    await untilStored(server, 'renewed', `job${RUN_MARKER_SUFFIX}`);
+    expect(await server.command('EXISTS', 'plain')).to.equal(0);
   });
 
   it('gets a lock back that its replica had not received before the failover', async () => {

@@ -54,6 +54,19 @@ describe('Masters that hold a key which the ACL user of a service may not read',
       expect(warnings.join('\n')).to.not.include('too few masters are ready');
     });
 
+    // A copy that scanned only strings would meet no denial here, so the process would not learn that it is restricted.
+    it('restore the next one at once if only a hash is left that the user may not read', async () => {
+      for (const server of servers) {
+        await server.command('DEL', 'billing:invoices');
+        await server.command('HSET', 'billing:settings', 'currency', 'EUR');
+      }
+      const lock = await start({ key_prefix: 'app:', quorum: 3 });
+      await restartEmpty(1, lock);
+      await until(() => isReady(lock), 'the master has been restored');
+
+      expect(warnings.join('\n')).to.not.include('too few masters are ready');
+    });
+
     it('do not limit a user that may read all keys to that prefix', async () => {
       const lock = await start({ key_prefix: 'app:' }, {});
       await restartEmpty(1, lock);

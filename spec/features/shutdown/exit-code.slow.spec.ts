@@ -17,11 +17,20 @@ const PROGRAMS: readonly (readonly [string, number, string])[] = [
     143,
     `${CALL} const b = newLock(); shutDownOnSignal(b); await b.close();`,
   ],
+  [
+    'a script that has configured its open lock again',
+    143,
+    `const b = new RedisLock('memory://b'); shutDownOnSignal(b); await b.open();
+    b.configure({ options: { retries: 5 } });`,
+  ],
+  ['a script that has not used its lock yet', 143, 'shutDownOnSignal(newLock());'],
+  ['a script that has closed a lock without using it', 0, 'const b = newLock(); shutDownOnSignal(b); await b.close();'],
+  ['a service that has not used its lock yet', 0, 'shutDownOnSignal(newLock(), { stop: [] });'],
   ['a script that has closed its lock', 0, `${CALL} await lock.close();`],
   ['a script that has set the code 0', 0, `${CALL} process.exitCode = 0;`],
   ['a script that sets its code in cleanUp', 3, 'shutDownOnSignal(lock, { cleanUp: () => (process.exitCode = 3) });'],
   ['a script whose cleanUp fails', 1, 'shutDownOnSignal(lock, { cleanUp: () => Promise.reject(new Error()) });'],
-  ['a program that passes an unused lock, as for a Redlock', 0, 'shutDownOnSignal(new RedisLock());'],
+  ['a program that passes a lock without masters, as for a Redlock', 0, 'shutDownOnSignal(new RedisLock());'],
   ['a service with an empty stop in one of its calls', 0, `shutDownOnSignal(lock, { stop: [] }); ${CALL}`],
   ['a service that has read the signal', 0, `${CALL} console.log(stopping.aborted);`],
   [
@@ -70,11 +79,14 @@ describe('The exit code after a shutdown', function () {
   });
 
   for (const [code, ending] of [
-    [0, 'await lock.close()'],
-    [143, 'await new Promise(() => {})'],
+    [0, 'await Promise.all([lock.close(), unused.close()])'],
+    [143, 'await lock.close()'],
+    [143, 'await unused.close()'],
   ] as const) {
     it(`is ${code} for a script whose step outlasts the wait for calls, and is followed by ${ending}`, async () => {
       const program = `
+        const unused = newLock();
+        shutDownOnSignal(unused);
         shutDownOnSignal(lock, { deadline: 16_000 });
         const untilDraining = async () => {
           while (lock.isOpen()) await new Promise((resolve) => setTimeout(resolve, 20));

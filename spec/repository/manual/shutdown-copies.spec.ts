@@ -28,6 +28,8 @@ describe('The programs of the manual', () => {
 
   it('name their deadline if they are complete services', () => {
     expect(withDeadline.map(({ file }) => file)).to.have.members([
+      'docs/one-server.md',
+      'examples/one-server/service.mjs',
       'docs/operations.md',
       'docs/jobs.md',
       'docs/jobs.md',

@@ -248,7 +248,8 @@ describe('Work that does not end by itself:', function () {
     // The other programs of this file pass `stop`, and so count as services.
     const start = buildProgram(
       PRELUDE,
-      `shutDownOnSignal(lock);
+      `const pool = { end: () => sleep(200) };
+      shutDownOnSignal(lock, { cleanUp: () => pool.end() });
       process.on('SIGTERM', () => console.log('stopping'));
       await charge();
       if (process.env.HAS_MORE_STEPS) await sleep(600_000);

@@ -1,10 +1,12 @@
 /**
- * Runs the contract on one runtime, against three new masters.
+ * Runs the contract and the deadline of a shutdown on one runtime, against three new masters.
  *
- * Arguments: the runtime and its major version (such as `bun@1`), the working directory, and the command to run.
+ * Arguments: the runtime and its major version (such as `bun@1`), the working directory, and the command that starts
+ * the runtime.
  */
 import type { Master } from '../../support/Master';
 import { startMasters } from '../../support/masters';
+import { checkDeadline } from './checkDeadline';
 import { followContract } from './followContract';
 
 async function runContract(requested: string, folder: string, command: readonly string[]): Promise<void> {
@@ -13,7 +15,7 @@ async function runContract(requested: string, folder: string, command: readonly 
     const [first] = masters as readonly [Master];
     const { lines, failure } = await followContract(
       folder,
-      command,
+      [...command, 'contract.mjs'],
       first,
       masters.map(({ uri }) => uri),
     );
@@ -22,6 +24,7 @@ async function runContract(requested: string, folder: string, command: readonly 
     if (failure !== null) throw new Error(`${version}: ${failure}`);
     if (!version.startsWith(`${requested.replace('@', ' ')}.`))
       throw new Error(`${version} ran instead of ${requested}`);
+    await checkDeadline(folder, command, masters);
   } finally {
     await Promise.all(masters.map((master) => master.stop()));
   }

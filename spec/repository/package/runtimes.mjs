@@ -17,9 +17,11 @@ const OLDEST = 'node@20.19';
 /** The oldest version of each runtime that the README names, and the newest. */
 const RUNTIMES = [OLDEST, `node@${NEWEST_NODE}`, 'bun@1.2', 'bun@1', 'deno@2.5', 'deno@2'];
 
+const PROGRAMS = ['contract.mjs', 'stuckService.mjs'];
+
 function runContract(project, { requested, command }) {
   const runner = join(import.meta.dirname, 'runContract.ts');
-  return run(ROOT, process.execPath, '--require', 'tsx/cjs', runner, requested, project, ...command, 'contract.mjs');
+  return run(ROOT, process.execPath, '--require', 'tsx/cjs', runner, requested, project, ...command);
 }
 
 async function checkRuntimes(folder) {
@@ -36,7 +38,7 @@ async function checkRuntimes(folder) {
   const ioredis = `ioredis@${minVersion(dependencies.ioredis)}`;
   await check(`the tarball installs alongside ${ioredis}`, () => install(oldestProject, tarball, ioredis));
   for (const directory of [project, oldestProject]) {
-    copyFileSync(join(import.meta.dirname, 'contract.mjs'), join(directory, 'contract.mjs'));
+    for (const file of PROGRAMS) copyFileSync(join(import.meta.dirname, file), join(directory, file));
   }
   // Keep the runtimes' caches in the temporary directory, so that they are removed with it.
   process.env.DENO_DIR = join(folder, 'deno');

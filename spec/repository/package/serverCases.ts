@@ -73,6 +73,19 @@ export const CASES: Readonly<Record<string, Case>> = {
     assert.equal(await server.command('HEXISTS', GUARD_KEY, 'rights'), 0);
   },
 
+  /** `list` relies on the TYPE option of SCAN, so that the application's other keys cause no errors. */
+  async 'list among hashes'(server) {
+    await server.command('HSET', 'session', 'user', 17);
+    await withLock(server.uri, async (lock) => {
+      await lock.acquireLock(null, 'key', 9_000);
+      assert.deepEqual(
+        (await lock.list()).map(({ key }) => key),
+        ['key'],
+      );
+      assert.doesNotMatch(String(await server.command('INFO', 'errorstats')), /errorstat_WRONGTYPE/);
+    });
+  },
+
   async 'out of memory'(server) {
     await withLock(server.uri, async (lock) => {
       await server.command('CONFIG', 'SET', 'maxmemory', 1);

@@ -7,6 +7,7 @@ import type { Regions } from '../schedule/Schedule';
 import type { Servers } from '../server/Servers';
 import { CallChecker } from './CallChecker';
 import { Conditions } from './Conditions';
+import { DeletionChecker } from './DeletionChecker';
 import { ExclusiveWorkChecker } from './ExclusiveWorkChecker';
 import { FailoverExemption } from './exemptions';
 import { ForeignDataChecker } from './ForeignDataChecker';
@@ -29,6 +30,7 @@ export class Checker implements ClientObserver {
   readonly violations: Violations;
   readonly remainingLocks: RemainingLockChecker;
   readonly foreignData: ForeignDataChecker;
+  readonly deletions: DeletionChecker;
   readonly exclusiveWork: ExclusiveWorkChecker;
   readonly periods: PeriodChecker;
   readonly skips: SkipChecker;
@@ -59,6 +61,7 @@ export class Checker implements ClientObserver {
     this.periods = new PeriodChecker(environment, conditions, violations);
     this.skips = new SkipChecker(environment, network, conditions, violations);
     this.progress = new ProgressChecker(environment, network, conditions, violations);
+    this.deletions = new DeletionChecker(conditions, violations);
     this.foreignData = new ForeignDataChecker(violations);
     this.remainingLocks = new RemainingLockChecker(environment, servers, clients, conditions, violations);
   }

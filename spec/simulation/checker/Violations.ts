@@ -26,10 +26,12 @@ export type ViolationKind =
   | 'retained key'
   /** A lease is valid, but too few masters hold its lock. */
   | 'no quorum'
-  /** A lease became valid again after it had ended, or an extension succeeded for a lock that was gone. */
+  /** A lease became valid again after it had ended, or an extension or a restart brought back a lock that was gone. */
   | 'revived'
   /** A lease was reported lost or was not renewed, although a quorum holds its lock. */
   | 'false loss'
+  /** A process concluded that a program had deleted one of its locks, although none had. */
+  | 'false deletion'
   /** The signal of an ended lease did not fire in time. */
   | 'silent loss'
   /** The outcome of a release is wrong. */

@@ -1,6 +1,7 @@
 import type { SlowPart } from '../server/Slowness';
 import type { Application } from './Application';
 import type { OperatorStep } from './procedures';
+import type { FreedLockProgram } from './freedLocks';
 import type { HeldLockCall } from './heldLocks';
 import type { WriteError } from '../server/rejections';
 import type { RestartData } from '../server/SimulatedServer';
@@ -58,6 +59,7 @@ export type Step = { readonly afterMs: number } & (
   | ClientAction
   | RecipeCall
   | HeldLockCall
+  | FreedLockProgram
   | IdlePeriod
   | ProcessChange
   | ProcessFault

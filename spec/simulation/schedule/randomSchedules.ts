@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { clusterFaults, clusters } from './clusterSteps';
 import { deadlines } from './deadlines';
+import { freedLocks } from './freedLocks';
 import { gracePeriods } from './gracePeriods';
 import { heldLocks } from './heldLocks';
 import { largeSemaphores } from './largeSemaphores';
@@ -126,6 +127,7 @@ const MIXES = {
   'refused users': refusedUsers,
   'long locks': longLocks,
   'grace periods': gracePeriods,
+  'freed locks': freedLocks,
 };
 
 export type Mix = keyof typeof MIXES;

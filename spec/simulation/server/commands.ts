@@ -82,14 +82,16 @@ const COMMANDS: Readonly<Record<string, Command>> = {
     return changed.length;
   }),
   // All keys are returned in a single page.
-  scan: read([5, 5], ({ keyspace, cacheKeys }, [cursor, match, pattern = '', count, pageSize]) => {
+  scan: read([5, 7], ({ keyspace, cacheKeys }, [cursor, match, pattern = '', count, pageSize, option, type]) => {
     const isSimulated =
       (cursor === '0' || cacheKeys() > 0) && match === 'MATCH' && pattern.endsWith('*') && count === 'COUNT';
     const prefix = pattern.slice(0, -1);
     if (!isSimulated || /[\\*?[\]]/.test(prefix)) throw new UnsupportedError('scan, except for a prefix');
+    if (option !== undefined && option !== 'TYPE') throw new UnsupportedError(`${option} of scan`);
     const nextCursor = Number(cursor) + Number(pageSize);
     if (nextCursor < cacheKeys()) return [String(nextCursor), []];
-    return ['0', keyspace.keys().filter((key) => key.startsWith(prefix))];
+    const hasType = (key: string): boolean => type === undefined || typeOf(keyspace.get(key)?.value) === type;
+    return ['0', keyspace.keys().filter((key) => key.startsWith(prefix) && hasType(key))];
   }),
   pttl: read([1, 1], ({ keyspace, nowMs }, [key = '']) => {
     const entry = keyspace.get(key);

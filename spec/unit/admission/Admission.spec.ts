@@ -51,8 +51,7 @@ describe('The periodic check of a voting master', () => {
     const masters = [master, new RecordKeeper('B')];
     admission = new Admission(MEMBERSHIP, masters, 0.01, false, 0, owner);
     admitFor(PREFIX);
-    const context = master.connect();
-    master.admissionProof = await admission.admit(context.master, context.server, context.runScript, context.signal);
+    master.admissionProof = await admission.admit(master.connect());
   });
   afterEach(() => {
     admission.close();

@@ -1,7 +1,8 @@
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
-import { spy, stub } from 'sinon';
+import { createSandbox, spy, stub } from 'sinon';
 import { type Lease, oncePer, type RedisLock } from '../../../lib';
+import { Grace } from '../../../lib/admission/Grace';
 import { heartbeatIntervalMs } from '../../../lib/admission/membership';
 import { LIFECYCLE } from '../../../lib/api/internalMembers';
 import { closeSharedLocks } from '../../../lib/compat/sharedLocks';
@@ -9,14 +10,18 @@ import { GRACE_MS, GUARD_KEY, REVOCATION_INFIX, RUN_MARKER_SUFFIX } from '../../
 import { START_GRACE } from '../../../lib/protocol/grace';
 import { AttemptThrottle } from '../../../lib/quorum/limits/AttemptThrottle';
 import Redlock, { ExecutionError, Lock } from '../../../lib/redlock';
+import { infoOf } from '../../simulation/server/info';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import { GUARD_MS, hasKey, restartEmpty, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';
 import { useYoungServers } from '../../support/youngServers';
+import { RecordKeeper } from './RecordKeeper';
 
 const TTL_MS = 5 * GUARD_MS;
 const QUIET = { logger: { warn() {}, error() {} } };
 
 const keysOf = (count: number): string[] => Array.from({ length: count }, (_, index) => `key ${index}`);
+
+const promotionOf = (server: SimulatedServer): string => /master_replid2:(\w+)/.exec(infoOf(server, false))?.[1] ?? '';
 
 describe('The grace period of a single master', () => {
   const masters = useVirtualMasters();
@@ -209,6 +214,19 @@ describe('The grace period of a single master', () => {
     expect(hasKey(server, 'key')).to.equal(false);
   });
 
+  it('tells such a holder at once if the server was promoted without a restart, too', async () => {
+    const holder = await open();
+    const { signal } = await acquire(holder);
+    server.takeOverFrom(masters.at(1), new Map(), true);
+    // Another process has started the period, which is over by now.
+    server.keyspace.set(GUARD_KEY, new Map([['graceServer', server.runId + promotionOf(server)]]));
+    await masters.advanceUntil(() => !holder.isReady());
+    await masters.advanceUntil(() => holder.isReady());
+    await masters.advance(50);
+
+    expect(signal.reason).to.include({ code: 'LOCK_LOST' });
+  });
+
   it('does not write a deleted lock back to the same server', async () => {
     const lock = await open();
     await acquire(lock);
@@ -253,7 +271,7 @@ describe('The grace period of a single master', () => {
   it('revives no lock and no run marker whose deletion the process has had time to notice', async () => {
     const lock = await open();
     for (const key of keysOf(30)) await masters.run(oncePer(lock.mutex(key), TTL_MS, () => {}));
-    await acquire(lock);
+    for (const key of ['key', 'held']) await acquire(lock, key);
     const deleted = ['key', `key 0${RUN_MARKER_SUFFIX}`];
     for (const key of deleted) server.keyspace.delete(key);
     await masters.advance(8 * heartbeatIntervalMs(GUARD_MS));
@@ -319,6 +337,19 @@ describe('The grace period of a single master', () => {
     });
   }
 
+  it('leaves no timer behind if the server answers while the lock is closing', async () => {
+    const owner = { locksLongerThan: () => [], onServerChanged() {}, onGraceEnded() {} };
+    const grace = new Grace(GUARD_MS, false, owner);
+    const context = { ...new RecordKeeper('A').connect(), runScript: () => Promise.resolve(['server', 0]) };
+    // The default sandbox would restore this fake timer function again, during a later spec that calls `restore()`.
+    const startTimer = createSandbox().spy(globalThis, 'setTimeout');
+    const joining = grace.join(context);
+    grace.close();
+    await joining.finally(() => startTimer.restore());
+
+    expect(startTimer.callCount).to.equal(0);
+  });
+
   it('is asked for on a reconnection to the same server only while it lasts', async () => {
     const lock = await open();
     await restartUnder(lock);
@@ -336,16 +367,5 @@ describe('The grace period of a single master', () => {
     expect(await countQuestions()).to.equal(1);
     await masters.advance(2 * GRACE_MS);
     expect(await countQuestions()).to.equal(0);
-  });
-
-  it('costs an idle holder one script for each heartbeat, with a few of its locks', async () => {
-    const lock = await open();
-    await masters.run(Promise.all(keysOf(200).map((key) => lock.acquireLease(null, key, TTL_MS))));
-    // The first heartbeat has to send the script's source too.
-    await masters.advance(heartbeatIntervalMs(GUARD_MS));
-    const receive = spy(server, 'receive');
-    await masters.advance(heartbeatIntervalMs(GUARD_MS));
-
-    expect(receive.args.map(([, text]) => text.match(/\nkey \d+\r/g)?.length)).to.eql([10]);
   });
 });

@@ -231,6 +231,20 @@ describe('A lock whose TTL exceeds the restart guard', () => {
     expect(receive.args.filter(([, text]) => text.includes(CHECK_LOCKS.sha)).length).to.be.within(12, 32);
   });
 
+  it('is not written back if its process has since been granted one of its keys again', async () => {
+    await acquire(holder, ['key', 'other']);
+    deleteKey();
+    const later = await acquire(holder);
+    masters.all.forEach(restartEmpty);
+    await waitOutQuarantine();
+
+    expect([await isFree('other'), (await masters.run(later.release())).kind, await isFree()]).to.eql([
+      true,
+      'released',
+      true,
+    ]);
+  });
+
   it('is reported lost soon after it is deleted, and so stays away if all masters then lose their data', async () => {
     const { signal } = await acquire(holder);
     await masters.advance(GUARD_MS);

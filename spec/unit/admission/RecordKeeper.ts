@@ -16,7 +16,6 @@ export const CLOCK_MS = 1_000_000;
 export class RecordKeeper implements Candidate {
   state: MasterState = { kind: 'ready' };
   admissionProof = '';
-  isInGrace = false;
   readonly incarnation = new KnownIncarnation();
   readonly label = 'a record keeper';
   readonly guardKey = 'guard';

@@ -90,7 +90,7 @@ describe('releaseLock after a holder has overrun its TTL', () => {
     expect(lock.getStatus().held).to.equal(0);
   });
 
-  it('does not count a lock that has expired while nobody was waiting', async () => {
+  it('does not count a lock that has expired more than a TTL before the next call', async () => {
     await masters.run(abandon(null));
     await masters.run(lock.acquireLock(null, 'key', TTL_MS, 100).catch(() => {}));
     await masters.advance(SHORT_TTL_MS);
@@ -111,5 +111,98 @@ describe('releaseLock after a holder has overrun its TTL', () => {
     void Promise.all([abandon('named'), overrun(null)]);
 
     expect((await serve([null, null, null])).tookMs).to.be.below(TTL_MS);
+  });
+
+  describe('while nobody was waiting', () => {
+    /** A lock is noticed to have expired at once only if a call has waited for it, and otherwise by the next holder. */
+    async function leaveToExpire(hadWaiter: boolean): Promise<void> {
+      await masters.run(lock.acquireLock(null, 'key', SHORT_TTL_MS));
+      if (hadWaiter) await masters.run(lock.acquireLock(null, 'key', TTL_MS, 100).catch(() => {}));
+      await masters.advance(SHORT_TTL_MS + WORK_MS);
+    }
+
+    async function expectNothingLeftOut(): Promise<void> {
+      expect((await serve([null, null, null])).tookMs).to.be.below(SHORT_TTL_MS);
+      expect(leftOut()).to.deep.equal([]);
+    }
+
+    async function expectQueueToStayLocked(): Promise<void> {
+      void sleep(WORK_MS / 2).then(() => lock.releaseLock(null, 'key'));
+      const { overlaps, tookMs } = await serve(new Array(8).fill(null));
+
+      expect(overlaps).to.equal(0);
+      expect(tookMs, 'no request waits for a TTL').to.be.below(TTL_MS);
+    }
+
+    for (const hadWaiter of [true, false]) {
+      describe(hadWaiter ? 'any more' : 'at any time', () => {
+        it('keeps a burst locked that arrives within a TTL', async () => {
+          await leaveToExpire(hadWaiter);
+          await masters.advance(SHORT_TTL_MS / 2);
+          await expectQueueToStayLocked();
+        });
+
+        it('costs a later burst nothing', async () => {
+          await leaveToExpire(hadWaiter);
+          await masters.advance(SHORT_TTL_MS);
+          await expectNothingLeftOut();
+        });
+
+        it('costs nothing once the late release has come', async () => {
+          await leaveToExpire(hadWaiter);
+          await masters.run(lock.releaseLock(null, 'key'));
+          await expectNothingLeftOut();
+        });
+
+        it('costs one TTL behind a throttle, however many periods that has had', async () => {
+          for (let period = 0; period < 5; period += 1) await leaveToExpire(hadWaiter);
+
+          expect((await serve([null, null, null])).tookMs).to.be.within(TTL_MS - WORK_MS, 1.5 * TTL_MS);
+        });
+
+        it('costs nothing if the requests pass their contexts', async () => {
+          await leaveToExpire(hadWaiter);
+
+          expect((await serve(['a', 'b', 'c'])).tookMs).to.be.below(SHORT_TTL_MS);
+        });
+      });
+    }
+
+    it('leaves out a second release if the first holder of the burst overruns too', async () => {
+      await leaveToExpire(false);
+      void overrun(null).then(() => lock.releaseLock(null, 'key'));
+
+      expect(await serve([null, null, null, null])).to.include({ overlaps: 0 });
+    });
+
+    it('does not count a lock whose own release was left out', async () => {
+      await leaveToExpire(false);
+      const holder = serve([null]);
+      await masters.run(lock.acquireLock(null, 'key', TTL_MS, 2 * WORK_MS).catch(() => {}));
+      await holder;
+      expect(leftOut()).to.have.lengthOf(1);
+      await masters.advance(TTL_MS);
+
+      expect((await serve([null, null, null])).tookMs).to.be.below(SHORT_TTL_MS);
+    });
+
+    it('counts from the end of the last renewal, if a blocked process has lost a renewed lock', async () => {
+      await masters.run(lock.acquire(null, 'key'));
+      await masters.advance(5 * TTL_MS);
+      masters.blockProcess(TTL_MS);
+      await masters.advance(WORK_MS);
+      await expectQueueToStayLocked();
+    });
+
+    for (const heldTtls of [0.1, 1.1]) {
+      it(`does not count a renewed lock that an operator has freed after ${heldTtls} TTLs`, async () => {
+        const operator = await masters.open({}, 1);
+        await masters.run(lock.acquire(null, 'key'));
+        await masters.advance(heldTtls * TTL_MS);
+        await masters.run(operator.forceRelease('key'));
+        await masters.advanceUntil(() => lock.getStatus().held === 0, TTL_MS);
+        await expectNothingLeftOut();
+      });
+    }
   });
 });

@@ -89,6 +89,7 @@ class StubbedMaster {
       checkIdentity: () => {},
       checkEviction: () => {},
       admit: this.admit,
+      isInGrace: () => false,
       rereadGuard: async () => {},
     };
   }

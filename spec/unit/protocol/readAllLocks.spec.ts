@@ -7,7 +7,7 @@ const TOKEN = `${'0'.repeat(36)} host/1/1 2026-12-20T00:00:00Z`;
 async function scanCountsFor(locksOnPages: readonly number[], keyLength = 10): Promise<readonly number[]> {
   const counts: number[] = [];
   const run = async (_script: unknown, _keys: number, args: readonly unknown[]): Promise<unknown> => {
-    const page = counts.push(Number(args.at(-1)));
+    const page = counts.push(Number(args[2]));
     const locks = Array.from({ length: locksOnPages[page - 1] ?? 0 }, () => ['k'.repeat(keyLength), TOKEN, 1000]);
     return ['page', page === locksOnPages.length ? '0' : String(page), locks.flat()];
   };

@@ -42,7 +42,7 @@ export class FakeMaster extends FakeVoter {
     if (this.state === 'unavailable') throw new MasterError(this.address, 'unreachable', 'refused');
     this.commands.push(command);
     const [token, ...rest] = args.slice(numKeys).map(String);
-    const previousToken = (command === 'extend' ? rest[4] : command === 'verify' ? rest[0] : '') ?? '';
+    const previousToken = (command === 'extend' ? rest[5] : command === 'verify' ? rest[0] : '') ?? '';
     const isLeaseValid = command === 'extend' && rest[1] === '1';
     const reply = this.#reply(command, args.slice(0, numKeys).map(String), String(token), previousToken, isLeaseValid);
     if (this.state === 'cut') throw new MasterError(this.address, 'unreachable', 'reset', { mayHaveRun: true });

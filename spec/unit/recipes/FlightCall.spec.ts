@@ -196,4 +196,23 @@ describe('A flight that is still computing', () => {
       resetMemoryLocks();
     }
   });
+
+  it('stops waiting for maxHold once it returns after close', async () => {
+    const clock = useFakeTimers({ now: Date.now(), toFake: [...TIMERS, 'Date', 'performance'] });
+    try {
+      const lock = new RedisLock('memory://closed-flight', { logger: { warn() {} } });
+      const { passed, open } = gate();
+      const call = singleFlight(lock, { maxHold: 60_000 })('key', { get: () => null, compute: () => passed });
+      await clock.tickAsync(100);
+      await Promise.all([lock.close(), clock.tickAsync(1_000)]);
+      expect(clock.countTimers()).to.equal(1);
+      open();
+      await call;
+
+      expect(clock.countTimers()).to.equal(0);
+    } finally {
+      clock.restore();
+      resetMemoryLocks();
+    }
+  });
 });

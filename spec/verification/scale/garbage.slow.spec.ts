@@ -16,8 +16,6 @@ const MAX_BYTES = 100;
 
 /** These calls need an object that V8 promotes however briefly it is used. */
 const MAX_BYTES_BY_NAME: Readonly<Record<string, number>> = {
-  // A minor collection keeps the value in a `WeakMap` of each lock that is in flight.
-  'acquire and release of the drop-in class': 500,
   // On Node.js 20, each `AbortSignal` has hidden classes of its own.
   'withLock that reads the signal of its lease': 1_500,
   'using of the drop-in class': 2_000,

@@ -1,6 +1,18 @@
 import { QUEUE_PREFIX } from '../../../../lib/protocol/constants';
 import { deleteOrphanCall } from '../calls';
-import { DATA, list, LONGER, OUR_READER, OURS, READER_A, SHORTER, text, THEIRS, TTL } from '../fixtures/locks';
+import {
+  DATA,
+  list,
+  LONGER,
+  OUR_READER,
+  OURS,
+  READER_A,
+  revocation,
+  SHORTER,
+  text,
+  THEIRS,
+  TTL,
+} from '../fixtures/locks';
 import { FIRST, notice, US, waiting } from '../fixtures/waiters';
 import type { Row } from '../Row';
 import { removalRows } from './removalRows';
@@ -12,6 +24,13 @@ export const DELETE_ORPHAN_ROWS: readonly Row[] = [
     before: { key: text(THEIRS), ...waiting([US]) },
     call: deleteOrphanCall(['key'], OURS),
     reply: 0,
+  },
+  {
+    rule: 'revokes a foreign token, as its release would have done',
+    before: { key: text(OURS, LONGER) },
+    call: deleteOrphanCall(['key'], OURS, 0, TTL),
+    reply: 1,
+    after: revocation('key', OURS),
   },
   {
     rule: 'shortens a kept lock where it would last too long, counts those keys, and tells the first waiter',

@@ -11,6 +11,7 @@ import {
   PREVIOUS,
   READER_A,
   READER_B,
+  shortening,
   SHORTER,
   text,
   THEIRS,
@@ -24,7 +25,7 @@ import type { Keys, Row } from '../Row';
 /** By default, the call renews `OURS` on `key`. */
 function extend(request: Partial<ExtendRequest> = {}, proof = ''): ScriptCall {
   const renewal = { ttlMs: TTL, maxReplacedMs: TTL, isLeaseValid: true, isNotifying: true, previousTokens: [] };
-  return { ...extendCall({ keys: ['key'], token: OURS, ...renewal, ...request }), proof };
+  return { ...extendCall({ keys: ['key'], token: OURS, isForeign: false, ...renewal, ...request }), proof };
 }
 
 const DUE: Keys = { key: text(OURS, SHORTER) };
@@ -42,6 +43,26 @@ export const EXTEND_ROWS: readonly Row[] = [
     call: extend({ keys: ['a', 'b'] }),
     reply: 2,
     after: { a: text(OURS), b: text(OURS) },
+  },
+  ...[true, false].map((isForeign): Row => ({
+    rule: `${isForeign ? 'records the' : 'keeps no record of the'} shortening of ${isForeign ? 'a foreign' : 'an own'} lock`,
+    before: { key: text(OURS, LONGER) },
+    call: extend({ isForeign, maxReplacedMs: Infinity }),
+    reply: 1,
+    after: { ...RENEWED, ...(isForeign && shortening('key', OURS)) },
+  })),
+  {
+    rule: 'keeps no record if a foreign lock lasts as long as before',
+    before: RENEWED,
+    call: extend({ isForeign: true }),
+    reply: 1,
+  },
+  {
+    rule: 'keeps the longer record of an earlier shortening',
+    before: { key: text(OURS, TTL), ...shortening('key', OURS) },
+    call: extend({ isForeign: true, ttlMs: SHORTER }),
+    reply: 1,
+    after: { ...DUE, ...shortening('key', OURS) },
   },
   { rule: 'never restores a lock', call: extend(), reply: 0 },
   ...['a', 'b'].map((lost): Row => ({

@@ -25,7 +25,7 @@ import type { Row } from '../Row';
 import { admissionRows } from './admissionRows';
 
 /** The order of a scan is random, so no row may find more than one key with a lock. */
-const call = readLocksCall('0', '*', 1000);
+const call = readLocksCall('0', { pattern: '*' }, 1000);
 const page = (...found: readonly unknown[]): unknown => ['page', '0', found];
 
 const withOwner = (owner: string): string => OURS.replace('owner', owner);
@@ -41,7 +41,7 @@ function readScannedKeys(run: RunScript): Promise<unknown> {
   return readLocks(
     { address: 'A', run: send, scan: async () => ['17', ['b', 'a']], revokeAdmission() {} },
     '0',
-    '*',
+    { pattern: '*' },
     10,
   );
 }
@@ -50,7 +50,7 @@ export const READ_LOCKS_ROWS: readonly Row[] = [
   {
     rule: 'lists the locks that match the pattern, with their TTLs',
     before: { a: text(OURS), b: text(THEIRS) },
-    call: readLocksCall('0', 'a*', 1000),
+    call: readLocksCall('0', { pattern: 'a*' }, 1000),
     reply: page('a', OURS, TTL),
   },
   { rule: 'lists a lock that never expires', before: { key: text(OURS, FOREVER) }, call, reply: page('key', OURS, -1) },
@@ -108,6 +108,20 @@ export const READ_LOCKS_ROWS: readonly Row[] = [
     acl: '-getrange',
     call,
     reply: { error: 'NOPERM' },
+  },
+  {
+    rule: 'fails if it is denied a key of another type, which shows that the ACL user is restricted',
+    before: { key: text(OURS), other: DATA },
+    acl: 'resetkeys ~key',
+    call,
+    reply: { error: 'NOPERM' },
+  },
+  {
+    rule: 'does not read keys of other types if it is asked for strings',
+    before: { key: text(OURS), other: DATA },
+    acl: 'resetkeys ~key',
+    call: readLocksCall('0', { pattern: '*', type: 'string' }, 1000),
+    reply: page('key', OURS, TTL),
   },
   {
     rule: "does not read the library's own keys",

@@ -1,7 +1,19 @@
 import { permitKey, semaphoreOf } from '../../../../lib/protocol/lockKinds';
 import type { ReleaseRequest } from '../../../../lib/protocol/release';
 import type { ScriptCall } from '../calls';
-import { list, LONGER, OURS, PREVIOUS, revocation, sortedSet, text, THEIRS, tokenOf, TTL } from '../fixtures/locks';
+import {
+  list,
+  LONGER,
+  OURS,
+  PREVIOUS,
+  revocation,
+  shortening,
+  sortedSet,
+  text,
+  THEIRS,
+  tokenOf,
+  TTL,
+} from '../fixtures/locks';
 import { FREE_PERMITS, freePermits, LARGE } from '../fixtures/permitHints';
 import { by, release } from '../fixtures/requests';
 import { FIRST, LATER, notice, reservedFor, runnerUpNotice, US, waiting } from '../fixtures/waiters';
@@ -36,6 +48,32 @@ export const RELEASE_ROWS: readonly Row[] = [
     call: release({ revokeForMs: TTL }),
     reply: 1,
     after: revocation('key', OURS),
+  },
+  {
+    rule: 'revokes a token for as long as its key would have lasted without a shortening',
+    before: { ...HELD, ...shortening('key', OURS) },
+    call: release({ revokeForMs: TTL }),
+    reply: 1,
+    after: { ...shortening('key', OURS), ...revocation('key', OURS) },
+  },
+  {
+    rule: 'keeps the longer revocation of a release that it repeats',
+    before: revocation('key', OURS),
+    call: release({ revokeForMs: TTL }),
+    reply: 0,
+  },
+  {
+    rule: 'revokes a token that it finds, even without a minimum time',
+    before: HELD,
+    call: release({ revokeForMs: 0 }),
+    reply: 1,
+    after: revocation('key', OURS, TTL),
+  },
+  {
+    rule: 'needs a minimum time to revoke a token that it does not find',
+    before: { key: text(THEIRS) },
+    call: release({ revokeForMs: 0 }),
+    reply: 0,
   },
   {
     rule: 'releases and revokes a token for the given time if the user may not read the TTL',

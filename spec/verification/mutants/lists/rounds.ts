@@ -132,9 +132,9 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
   },
   {
     bug: 'a forced release revokes a token only where it finds the lock',
-    file: 'lib/protocol/lua/release.lua',
-    text: 'if revocationMs then',
-    replacement: 'if wasRemoved and revocationMs then',
+    file: 'lib/protocol/lua/lib/removeAndRevoke.lua',
+    text: 'if wasRemoved or minMs > 0 then',
+    replacement: 'if wasRemoved then',
     spec: 'spec/unit/lease/otherProcesses.spec.ts',
     title: 'where the forced release found nothing to delete',
   },

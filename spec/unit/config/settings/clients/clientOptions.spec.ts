@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import { type ClusterOptions, Redis, type RedisOptions } from 'ioredis';
 import { ConfigException } from 'pip-services4-commons-node';
 import type { RedisClientOptions, RedisClusterOptions, RedisSentinelOptions } from 'redis6';
-import { DropInOptions } from '../../../../../lib/compat/dropInOptions';
+import { dropInOptionsOf } from '../../../../../lib/compat/dropInOptions';
 import { type LockConfig, parseConfig } from '../../../../../lib/config/LockConfig';
 import type { MasterEndpoint } from '../../../../../lib/config/MasterEndpoint';
 import { PASS_THE_CLIENT } from '../../../../../lib/contract/configErrors';
@@ -113,7 +113,7 @@ export const UNLISTED: Record<Exclude<Option, Listed>, never> = {};
 
 const client = new Redis({ host: 'a', lazyConnect: true });
 function dropIn(settings: Settings): LockConfig {
-  const options = new DropInOptions(settings);
+  const options = dropInOptionsOf(settings);
   return parseConfig({ ...options.login, connections: [client] }, options.forRedisLock(true));
 }
 
