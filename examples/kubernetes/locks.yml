@@ -9,6 +9,8 @@
 # restart together. With that setting, never restore a master's volume from a backup or snapshot.
 
 # The StatefulSet needs this headless Service. Its names, such as locks-0.locks, lead to the pods' changing addresses.
+# Do not connect through them, because DNS may still serve an address 30 s after its pod is gone. Held locks can expire in that
+# time. Another Redis may also inherit the address, so make other servers require a different password.
 apiVersion: v1
 kind: Service
 metadata:

@@ -5,6 +5,9 @@
  * Your IAM role needs `elasticache:Connect` on the groups and on the user, and the user needs the permissions of `app` in
  * ../redis/users.acl. ElastiCache evicts keys by default, so set `maxmemory-policy` to `noeviction` in the parameter group.
  *
+ * ElastiCache Serverless caches may all report `run_id:0`. The library then takes several of them for one server, and
+ * refuses them.
+ *
  * This example has not been tested on AWS, only against local servers.
  */
 import { Sha256 } from '@aws-crypto/sha256-js';

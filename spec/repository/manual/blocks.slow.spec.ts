@@ -50,8 +50,9 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
   ['until redlock status --all --config admin.json; do sleep 1; done', 'likewise'],
   ['{', 'likewise'],
   ["import { readFileSync } from 'node:fs';", 'likewise'],
-  ['redlock list --config locks.json', 'likewise'],
-  ['redlock release orders/17 --force --config locks.json', 'likewise'],
+  ["import assert from 'node:assert/strict';", 'one-server.slow.spec.ts runs it'],
+  ['npx redlock list --config locks.json', 'likewise'],
+  ['npx redlock release orders/17 --force --config locks.json', 'likewise'],
   ['POST /orders/17', 'services.slow.spec.ts compares it with the real trace'],
   ['$ redlock status', 'on-call.slow.spec.ts compares it with the real output'],
   ['$ redlock inspect orders/17', 'likewise'],
@@ -80,8 +81,6 @@ function documentedOutput({ text }: Block): readonly string[] {
 function allowedErrors({ text }: Block): RegExp {
   // These examples connect to a dead server, or lose their lock on purpose.
   if (/\b(dead|maxHold)\b/.test(text)) return /^\(.*RedisLockWarning: .*\n.*\n$/;
-  // This one shows how to clean up after a test that has left a lock held.
-  if (text.includes('resetMemoryLocks')) return /^\(.*RedisLockWarning: close\(\) leaves the lock .*\n.*\n$/;
   // The Sentinel groups of this spec have no replicas, so they cannot have the setting that the library advises.
   if (text.includes('master_name')) return /^(?:\(.*(?:set min-replicas-to-write|--trace-warnings).*\n)*$/;
   return /^$/;

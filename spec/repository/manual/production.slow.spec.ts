@@ -20,6 +20,7 @@ import { blockWith, replaced } from './fragments';
 import { Programs } from './programs';
 
 const PAGE = 'docs/operations.md';
+const PAGE_WITH_COMMANDS = 'docs/one-server.md';
 const WORK = "sleep(100, 'done', { signal })";
 const STUCK_WORK = "new Promise(() => console.log('working'))";
 const CERTIFICATES = join(ROOT, 'spec/support/certificates');
@@ -82,7 +83,8 @@ describe('The complete production setup', function () {
 
   /** Runs a line of shell that must succeed, and returns its output. */
   async function run(line: string): Promise<string> {
-    const script = `redlock() { '${REDLOCK.join("' '")}' "$@"; }; cd '${programs.folder}' && ${line}`;
+    const functions = `redlock() { '${REDLOCK.join("' '")}' "$@"; }; npx() { "$@"; }`;
+    const script = `${functions}; cd '${programs.folder}' && ${line}`;
     const { code, output, errors } = await startCommand([script], '', ['sh', '-c']).ended;
     expect(code, errors).to.equal(0);
     return output;
@@ -146,19 +148,20 @@ describe('The complete production setup', function () {
     await eventually(async () => (await copiesOfLock()) >= 2, 'the lock is held');
     expect(await other.status('/orders/17')).to.equal(409);
 
-    for (const line of blockWith(PAGE, 'redlock list').text.split('\n'))
+    for (const line of blockWith(PAGE_WITH_COMMANDS, 'redlock list').text.split('\n'))
       expect(await run(line))
         .to.include('orders/17')
         .and.include(`/${stuck.child.pid}/`);
     stuck.child.kill('SIGKILL');
-    expect(await run(blockWith(PAGE, 'redlock release').text)).to.include(`/${stuck.child.pid}/`);
+    expect(await run(blockWith(PAGE_WITH_COMMANDS, 'redlock release').text)).to.include(`/${stuck.child.pid}/`);
 
     expect(await other.status('/orders/17')).to.equal(200);
     await assertNothingDenied(servers);
   });
 
   it('has a loop that ends when a restarted master can vote again', async () => {
-    writeConfig('admin.json', fileWith('ADMIN_PASSWORD'));
+    const asAdministrator = replaced(replaced(fileWith('APP_PASSWORD'), '"app"', '"admin"'), 'APP_', 'ADMIN_');
+    writeConfig('admin.json', replaced(asAdministrator, '"key_prefix": "app:", ', ''));
     const { status } = await startService();
 
     for (const server of servers) {
@@ -166,12 +169,6 @@ describe('The complete production setup', function () {
       expect(await run(blockWith(PAGE, 'until redlock').text)).to.match(/(?: ready .*\n.*){3}/);
       expect(await status('/orders/17')).to.equal(200);
     }
-  });
-
-  it("gives admin the service's settings, except for the user and the prefix", () => {
-    const asOperator = replaced(replaced(fileWith('APP_PASSWORD'), '"app"', '"admin"'), 'APP_', 'ADMIN_');
-
-    expect(fileWith('ADMIN_PASSWORD')).to.equal(replaced(asOperator, '"key_prefix": "app:", ', ''));
   });
 
   it("can be reached with the runbook's redis-cli line", async () => {

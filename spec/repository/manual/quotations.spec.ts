@@ -21,6 +21,13 @@ describe('The quotations in the documentation', () => {
     expect(QUOTATIONS.map(({ quotedFrom }) => quotedFrom)).to.include('examples/fencing/postgres.ts');
   });
 
+  it('include the whole service for one server, and its configuration', () => {
+    for (const file of ['examples/one-server/service.mjs', 'examples/one-server/locks.json'])
+      expect(QUOTATIONS.find(({ quotedFrom }) => quotedFrom === file)?.text, file).to.equal(
+        pageAt(file).text.trimEnd(),
+      );
+  });
+
   it('list every alert with its severity', () => {
     const rows = tableOf(PAGES, 'Alert', 'Fires when', 'Severity', 'Runbook');
     const rules = pageAt('examples/prometheus/alerts.yml').text.matchAll(/alert: (\w+)[^]*?severity: (\w+)/g);
