@@ -1,4 +1,4 @@
-/** The grace period on real servers. `spec/unit/admission/Grace.spec.ts` has its rules, in virtual time. */
+/** The grace period on real servers. `spec/virtual/admission/Grace.spec.ts` has its rules, in virtual time. */
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { type Lease, oncePer, type RedisLock, Redlock } from '../../../lib';

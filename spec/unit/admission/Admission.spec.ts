@@ -6,7 +6,7 @@ import { heartbeatIntervalMs } from '../../../lib/admission/membership';
 import { encodeGuardState } from '../../../lib/protocol/guardRecord';
 import { TIMERS } from '../../support/fakeTimers';
 import { buildGuardState, OWN, ownMembership } from '../../support/guardStates';
-import { CLOCK_MS, entryOfAge, RecordKeeper } from './RecordKeeper';
+import { CLOCK_MS, entryOfAge, RecordKeeper } from '../../support/RecordKeeper';
 
 /** The id of the entry that covers only our key prefix. */
 const PREFIX = 'prefix';

@@ -13,7 +13,7 @@ import {
   type MembershipEntry,
 } from '../../../lib/protocol/guardRecord';
 import { buildEntry, buildGuardState, OTHER, OWN, ownMembership } from '../../support/guardStates';
-import { RecordKeeper } from './RecordKeeper';
+import { RecordKeeper } from '../../support/RecordKeeper';
 
 const MASTER_CLOCK_MS = 91_000;
 

@@ -5,7 +5,7 @@ import { StaleVoteCheck } from '../../../lib/admission/StaleVoteCheck';
 import { VectorTracker } from '../../../lib/admission/VectorTracker';
 import type { CrashVector } from '../../../lib/protocol/guardRecord';
 import { buildGuardState, OWN, ownMembership } from '../../support/guardStates';
-import { RecordKeeper } from './RecordKeeper';
+import { RecordKeeper } from '../../support/RecordKeeper';
 
 const OLD = ballotFor(undefined, 'old', 9_000);
 const NEW = ballotFor(OLD, 'new', 10_000);

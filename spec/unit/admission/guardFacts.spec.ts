@@ -8,7 +8,7 @@ import { hostTimestamp } from '../../../lib/admission/hostClock';
 import type { MasterView, Membership } from '../../../lib/admission/membership';
 import { encodeGuardState, type GuardState } from '../../../lib/protocol/guardRecord';
 import { buildGuardState, OTHER, OWN, ownMembership } from '../../support/guardStates';
-import { CLOCK_MS, entryOfAge, RecordKeeper } from './RecordKeeper';
+import { CLOCK_MS, entryOfAge, RecordKeeper } from '../../support/RecordKeeper';
 
 const GUARD_MS = 60_000;
 const BALLOT = ballotFor(undefined, 'incarnation', 1_000);

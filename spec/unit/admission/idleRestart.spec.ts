@@ -4,7 +4,7 @@ import { parseServerInfo } from '../../../lib/protocol/ServerInfo';
 import { EMPTY_ENTRY, type MembershipEntry } from '../../../lib/protocol/guardRecord';
 import type { GuardRecord } from '../../../lib/protocol/guardScripts';
 import { buildGuardState, OWN } from '../../support/guardStates';
-import { CLOCK_MS, entryOfAge } from './RecordKeeper';
+import { CLOCK_MS, entryOfAge } from '../../support/RecordKeeper';
 
 describe('A restart from an append-only file', () => {
   function looksIdleWith(entry: MembershipEntry): boolean {

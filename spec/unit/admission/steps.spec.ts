@@ -21,7 +21,7 @@ import {
 } from '../../../lib/protocol/guardRecord';
 import { READ_GUARD } from '../../../lib/protocol/guardScripts';
 import { buildGuardState, OTHER, OWN, ownMembership } from '../../support/guardStates';
-import { CLOCK_MS, entryOfAge, RecordKeeper } from './RecordKeeper';
+import { CLOCK_MS, entryOfAge, RecordKeeper } from '../../support/RecordKeeper';
 
 /** The id of the entry that covers only our key prefix. */
 const PREFIX = 'prefix';

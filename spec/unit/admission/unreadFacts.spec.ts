@@ -4,7 +4,7 @@ import { parseServerInfo } from '../../../lib/protocol/ServerInfo';
 import type { GuardRecord } from '../../../lib/protocol/guardScripts';
 import { warnAboutServer } from '../../../lib/quorum/health/serverWarnings';
 import { ServerIdentities } from '../../../lib/quorum/ServerIdentities';
-import { RecordKeeper } from './RecordKeeper';
+import { RecordKeeper } from '../../support/RecordKeeper';
 import { buildGuardState } from '../../support/guardStates';
 import type { MasterEndpoint } from '../../../lib/config/MasterEndpoint';
 import { useWording } from '../../support/wording';

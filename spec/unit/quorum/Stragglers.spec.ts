@@ -1,4 +1,4 @@
-/** The details of the rule. `spec/unit/acquire/far-master.spec.ts` shows what it does for a call. */
+/** The details of the rule. `spec/virtual/acquire/far-master.spec.ts` shows what it does for a call. */
 import { expect } from 'chai';
 import { type SinonFakeTimers, useFakeTimers } from 'sinon';
 import { RoundTrips } from '../../../lib/master/connection/RoundTrips';

@@ -7,7 +7,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/Recovery.ts',
     text: 'usable.slice(0, needed)',
     replacement: 'usable.slice(0, needed - 1)',
-    spec: 'spec/unit/admission/Recovery.spec.ts',
+    spec: 'spec/virtual/admission/Recovery.spec.ts',
     title: 'copies the locks of both',
   },
   {
@@ -15,7 +15,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/Recovery.ts',
     text: 'if (current.guardState.incarnation !== candidate.guardState.incarnation) return false;',
     replacement: '',
-    spec: 'spec/unit/admission/Recovery.spec.ts',
+    spec: 'spec/virtual/admission/Recovery.spec.ts',
     title: 'starts again if the master is flushed',
   },
   {
@@ -23,7 +23,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/GuardStore.ts',
     text: 'ownIds.every((id) => vectors?.[id]?.[candidateId] === this.vectors.ballotOf(candidate))',
     replacement: 'true',
-    spec: 'spec/unit/admission/Recovery.spec.ts',
+    spec: 'spec/virtual/admission/Recovery.spec.ts',
     title: 'ends the vote of the old server',
   },
   {
@@ -151,7 +151,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/lease/QuorumLease.ts',
     text: 'this.remaining() + driftMs',
     replacement: 'this.remaining()',
-    spec: 'spec/unit/admission/LongLocks.spec.ts',
+    spec: 'spec/virtual/admission/LongLocks.spec.ts',
     title: 'is held for its whole TTL',
   },
   {
@@ -159,7 +159,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/LongLocks.ts',
     text: '[candidate, ...peers]',
     replacement: '[candidate]',
-    spec: 'spec/unit/admission/LongLocks.spec.ts',
+    spec: 'spec/virtual/admission/LongLocks.spec.ts',
     title: 'stays away after a forced release',
   },
   {
@@ -167,7 +167,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/LongLocks.ts',
     text: '.catch(() => false)',
     replacement: '.catch(() => true)',
-    spec: 'spec/unit/admission/LongLocks.spec.ts',
+    spec: 'spec/virtual/admission/LongLocks.spec.ts',
     title: 'is written back after a write has failed',
   },
   {
@@ -175,7 +175,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/quorum/VoteCaster.ts',
     text: ' && this.master.whyNoGrants === null',
     replacement: '',
-    spec: 'spec/unit/admission/Grace.spec.ts',
+    spec: 'spec/virtual/admission/Grace.spec.ts',
     title: 'holds back an acquire',
   },
   {
@@ -183,7 +183,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/Grace.ts',
     text: 'if (server !== this.#server)',
     replacement: 'if (true)',
-    spec: 'spec/unit/admission/Grace.spec.ts',
+    spec: 'spec/virtual/admission/Grace.spec.ts',
     title: 'does not write a deleted lock back',
   },
   {
@@ -191,7 +191,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/Grace.ts',
     text: "if (this.#server !== '')",
     replacement: 'if (false)',
-    spec: 'spec/unit/admission/Grace.spec.ts',
+    spec: 'spec/virtual/admission/Grace.spec.ts',
     title: 'promoted without a restart',
   },
   {
@@ -199,7 +199,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/SingleMasterChecks.ts',
     text: 'createdAtMs <= this.#lastLossMs',
     replacement: 'false',
-    spec: 'spec/unit/admission/SingleMasterChecks.spec.ts',
+    spec: 'spec/virtual/admission/SingleMasterChecks.spec.ts',
     title: 'their verification has failed',
   },
   {
@@ -207,7 +207,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/SingleMasterChecks.ts',
     text: 'return lease.isValid();',
     replacement: 'return true;',
-    spec: 'spec/unit/admission/SingleMasterChecks.spec.ts',
+    spec: 'spec/virtual/admission/SingleMasterChecks.spec.ts',
     title: 'hand-overs that overtake a check',
   },
   {
@@ -215,7 +215,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/quorum/VoteCaster.ts',
     text: ' && this.master.readyCount !== readyCount',
     replacement: '',
-    spec: 'spec/unit/admission/Grace.spec.ts',
+    spec: 'spec/virtual/admission/Grace.spec.ts',
     title: 'still reports the loss',
   },
   {
@@ -223,7 +223,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/quorum/VoteCaster.ts',
     text: 'isGranted && whyNot !== null',
     replacement: 'false',
-    spec: 'spec/unit/master/EvictionCheck.spec.ts',
+    spec: 'spec/virtual/master/EvictionCheck.spec.ts',
     title: 'grants no lock to the call that notices it',
   },
   {
@@ -343,7 +343,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/Recovery.ts',
     text: 'if (isQuarantineOver) return',
     replacement: 'if (true) return',
-    spec: 'spec/unit/admission/Recovery.spec.ts',
+    spec: 'spec/virtual/admission/Recovery.spec.ts',
     title: 'does not end early if the copy fails',
   },
   {
@@ -351,7 +351,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/Recovery.ts',
     text: 'if (current.guardState.incarnation !== candidate.guardState.incarnation) return;',
     replacement: '',
-    spec: 'spec/unit/admission/Recovery.spec.ts',
+    spec: 'spec/virtual/admission/Recovery.spec.ts',
     title: 'needs another quarantine if the master is flushed',
   },
   {
@@ -463,7 +463,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/Recovery.ts',
     text: 'return this.#copyOrFallBack(survey, plan.sources);',
     replacement: 'return this.#endQuarantine(survey);',
-    spec: 'spec/unit/admission/Recovery.spec.ts',
+    spec: 'spec/virtual/admission/Recovery.spec.ts',
     title: 'does not end early if the copy fails',
   },
   {
@@ -543,7 +543,7 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/LockCopier.ts',
     text: ' && performance.now() - lastWriteMs < CLAIM_RENEWAL_INTERVAL_MS',
     replacement: '',
-    spec: 'spec/unit/admission/copyClaim.spec.ts',
+    spec: 'spec/virtual/admission/copyClaim.spec.ts',
     title: 'stays with one process during a long scan',
   },
   {

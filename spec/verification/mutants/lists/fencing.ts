@@ -55,7 +55,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
     file: 'lib/protocol/lua/writeFencingToken.lua',
     text: "if findLock(key, { token }) == 'gone'",
     replacement: "if redis.call('exists', key) == 0",
-    spec: 'spec/unit/lease/storedLocks.spec.ts',
+    spec: 'spec/virtual/lease/storedLocks.spec.ts',
     title: 'gets no fencing token in a second round',
   },
   {
@@ -63,7 +63,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/GuardStore.ts',
     text: 'const highest = Math.max(0,',
     replacement: 'const highest = Math.min(0,',
-    spec: 'spec/unit/admission/Recovery.spec.ts',
+    spec: 'spec/virtual/admission/Recovery.spec.ts',
     title: 'continues from the highest fencing token',
   },
   {
@@ -71,7 +71,7 @@ export const FENCING_MUTANTS: readonly Mutant[] = [
     file: 'lib/protocol/lua/writeGuard.lua',
     text: 'clockMicros + MAX_CLOCK_LEAD_MICROS',
     replacement: 'clockMicros',
-    spec: 'spec/unit/admission/Recovery.spec.ts',
+    spec: 'spec/virtual/admission/Recovery.spec.ts',
     title: 'continues above any fencing token',
   },
   {

@@ -7,7 +7,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     file: 'lib/recipes/RunMarker.ts',
     text: 'this.isRetried ? Math.ceil(lease.remaining() / 2) : this.remainingMs()',
     replacement: 'this.remainingMs()',
-    spec: 'spec/unit/recipes/RunMarker.spec.ts',
+    spec: 'spec/virtual/recipes/RunMarker.spec.ts',
     title: "never outlasts the job's lock before a success",
   },
   {
@@ -15,7 +15,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     file: 'lib/recipes/RunMarker.ts',
     text: 'if (this.isTooLate()) {',
     replacement: 'if (false) {',
-    spec: 'spec/unit/recipes/RunMarker.spec.ts',
+    spec: 'spec/virtual/recipes/RunMarker.spec.ts',
     title: 'does not start the job if it is granted after the period',
   },
   {
@@ -23,7 +23,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     file: 'lib/recipes/RunMarker.ts',
     text: 'this.#sinceRun.elapsedMs()',
     replacement: 'this.#sinceCall.elapsedMs()',
-    spec: 'spec/unit/recipes/RunMarker.spec.ts',
+    spec: 'spec/virtual/recipes/RunMarker.spec.ts',
     title: 'counts from the start of the job',
   },
   {
@@ -31,7 +31,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     file: 'lib/recipes/RunMarker.ts',
     text: 'Math.min(marginMs + waitedMs, periodMs * MAX_EARLY_FRACTION)',
     replacement: 'Math.min(marginMs, periodMs * MAX_EARLY_FRACTION) + waitedMs',
-    spec: 'spec/unit/recipes/RunMarker.spec.ts',
+    spec: 'spec/virtual/recipes/RunMarker.spec.ts',
     title: 'counts from the start of the job',
   },
   {
@@ -47,7 +47,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/Recovery.ts',
     text: 'if (!(await this.#copyFromPeers(survey))) return;',
     replacement: '',
-    spec: 'spec/unit/admission/Recovery.spec.ts',
+    spec: 'spec/virtual/admission/Recovery.spec.ts',
     title: 'copies the run markers of the remaining master',
   },
   {
@@ -55,7 +55,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     file: 'lib/recipes/RunMarker.ts',
     text: 'if (this.#isJobExclusive) return',
     replacement: 'if (true) return',
-    spec: 'spec/unit/recipes/RunMarker.spec.ts',
+    spec: 'spec/virtual/recipes/RunMarker.spec.ts',
     title: 'keeps other readers out while a job with retry runs',
   },
   {
@@ -103,7 +103,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     file: 'lib/recipes/RunOnce.ts',
     text: "if (this.marker.isClaimed) return 'throw';",
     replacement: '',
-    spec: 'spec/unit/recipes/RunOnce.spec.ts',
+    spec: 'spec/virtual/recipes/RunOnce.spec.ts',
     title: 'does not repeat a job whose own call fails',
   },
   {
@@ -111,7 +111,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     file: 'lib/recipes/RunOnce.ts',
     text: "this.#knownIds.clear();\n      return 'pause';",
     replacement: "return 'pause';",
-    spec: 'spec/unit/recipes/RunOnce.spec.ts',
+    spec: 'spec/virtual/recipes/RunOnce.spec.ts',
     title: 'does not skip it if another outage came between',
   },
   {
@@ -127,7 +127,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     file: 'lib/recipes/oncePer.ts',
     text: 'if (lossBeforeStart !== null) {',
     replacement: 'if (false) {',
-    spec: 'spec/unit/lease/expired-before-start.spec.ts',
+    spec: 'spec/virtual/lease/expired-before-start.spec.ts',
     title: 'and leaves the period unused',
   },
   {
@@ -135,7 +135,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     file: 'lib/recipes/RunMarker.ts',
     text: "if (!isLockError(lease.error, 'CLOSED')) ",
     replacement: '',
-    spec: 'spec/unit/recipes/RunMarker.spec.ts',
+    spec: 'spec/virtual/recipes/RunMarker.spec.ts',
     title: 'keeps its run marker through close',
   },
   {
@@ -143,7 +143,7 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     file: 'lib/recipes/FlightCall.ts',
     text: "turn.kind === 'turn' && turn.lease.wasLost",
     replacement: 'false',
-    spec: 'spec/unit/lease/expired-before-start.spec.ts',
+    spec: 'spec/virtual/lease/expired-before-start.spec.ts',
     title: 'a flight computes under a new lock',
   },
 ];

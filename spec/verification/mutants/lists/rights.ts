@@ -7,7 +7,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/incarnationRules.ts',
     text: ' || !server.showsRestarts',
     replacement: '',
-    spec: 'spec/unit/admission/differingRights.spec.ts',
+    spec: 'spec/virtual/admission/differingRights.spec.ts',
     title: 'after a flush',
   },
   {
@@ -47,7 +47,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/guardUpkeep.ts',
     text: 'context.server.runId === record.undatedRunId',
     replacement: 'true',
-    spec: 'spec/unit/admission/differingRights.spec.ts',
+    spec: 'spec/virtual/admission/differingRights.spec.ts',
     title: 'after a flush',
   },
   {
@@ -55,7 +55,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
     file: 'lib/master/connection/Handshake.ts',
     text: 'areComparable && previous.runId',
     replacement: 'previous.runId',
-    spec: 'spec/unit/admission/differingRights.spec.ts',
+    spec: 'spec/virtual/admission/differingRights.spec.ts',
     title: 'kills its previous connection',
   },
   {
@@ -63,7 +63,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
     file: 'lib/master/connection/Handshake.ts',
     text: 'areComparable && server.allowsInfo',
     replacement: 'server.allowsInfo',
-    spec: 'spec/unit/admission/differingRights.spec.ts',
+    spec: 'spec/virtual/admission/differingRights.spec.ts',
     title: 'kills its previous connection',
   },
   {
@@ -71,7 +71,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/Recovery.ts',
     text: 'await this.#copier.giveUp(candidate, scope);',
     replacement: '',
-    spec: 'spec/unit/admission/differingRights.spec.ts',
+    spec: 'spec/virtual/admission/differingRights.spec.ts',
     title: 'leaves the claim free',
   },
   {
@@ -79,7 +79,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/LockCopier.ts',
     text: 'if (hasEnded) return false;',
     replacement: '',
-    spec: 'spec/unit/admission/differingRights.spec.ts',
+    spec: 'spec/virtual/admission/differingRights.spec.ts',
     title: 'leaves the claim free',
   },
   {
@@ -87,7 +87,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/Recovery.ts',
     text: 'return this.#copier.giveUp(candidate, scope);',
     replacement: 'return;',
-    spec: 'spec/unit/admission/differingRights.spec.ts',
+    spec: 'spec/virtual/admission/differingRights.spec.ts',
     title: 'gets each master back',
   },
   {
@@ -95,7 +95,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/Recovery.ts',
     text: 'if (isNowLimited) await',
     replacement: 'if (false) await',
-    spec: 'spec/unit/admission/differingRights.spec.ts',
+    spec: 'spec/virtual/admission/differingRights.spec.ts',
     title: 'gets each master back',
   },
   {
@@ -103,7 +103,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/RecoveryWaits.ts',
     text: 'this.#denied.add(candidate.signal);',
     replacement: '',
-    spec: 'spec/unit/admission/differingRights.spec.ts',
+    spec: 'spec/virtual/admission/differingRights.spec.ts',
     title: 'polls once a second',
   },
   {
@@ -111,7 +111,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/RecoveryWaits.ts',
     text: 'quarantineMs > 0 ?',
     replacement: 'false ?',
-    spec: 'spec/unit/admission/differingRights.spec.ts',
+    spec: 'spec/virtual/admission/differingRights.spec.ts',
     title: 'on time',
   },
   {
@@ -119,7 +119,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/RecoveryWaits.ts',
     text: 'quarantineMs > 0 ?',
     replacement: 'true ?',
-    spec: 'spec/unit/admission/differingRights.spec.ts',
+    spec: 'spec/virtual/admission/differingRights.spec.ts',
     title: 'leaves the master out',
   },
   {
@@ -127,7 +127,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/Recovery.ts',
     text: '(isQuarantineOver || !isDeniedByCandidate)',
     replacement: 'true',
-    spec: 'spec/unit/admission/differingRights.spec.ts',
+    spec: 'spec/virtual/admission/differingRights.spec.ts',
     title: 'ACL is corrected',
   },
   {
@@ -135,7 +135,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/GuardStore.ts',
     text: 'deniedBy === target.master.address',
     replacement: 'false',
-    spec: 'spec/unit/admission/differingRights.spec.ts',
+    spec: 'spec/virtual/admission/differingRights.spec.ts',
     title: 'masters that allow it',
   },
   {
@@ -143,7 +143,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/Recovery.ts',
     text: 'else if (isQuarantineOver)',
     replacement: 'if (isQuarantineOver)',
-    spec: 'spec/unit/admission/differingRights.spec.ts',
+    spec: 'spec/virtual/admission/differingRights.spec.ts',
     title: 'leaves the master out',
   },
   {
@@ -151,7 +151,7 @@ export const RIGHTS_MUTANTS: readonly Mutant[] = [
     file: 'lib/admission/copyErrors.ts',
     text: ' || isAclDenial(error)',
     replacement: '',
-    spec: 'spec/unit/admission/differingRights.spec.ts',
+    spec: 'spec/virtual/admission/differingRights.spec.ts',
     title: 'leaves the master out',
   },
 ];

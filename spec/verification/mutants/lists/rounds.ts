@@ -55,7 +55,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     file: 'lib/quorum/QuorumLock.ts',
     text: '() => this.#isReleased && this.#handedOverOn?.has(index) !== true',
     replacement: '() => true',
-    spec: 'spec/unit/lease/storedLocks.spec.ts',
+    spec: 'spec/virtual/lease/storedLocks.spec.ts',
     title: 'is not deleted as an orphan while it is held',
   },
   {
@@ -63,7 +63,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     file: 'lib/lease/QuorumLease.ts',
     text: 'this.#keep(state, keepForMs)',
     replacement: 'this.#keep(state, Math.max(10, Math.round(keepForMs - this.#stopwatch.elapsedMs())))',
-    spec: 'spec/unit/lease/storedLocks.spec.ts',
+    spec: 'spec/virtual/lease/storedLocks.spec.ts',
     title: 'counts from the release',
   },
   {
@@ -71,7 +71,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     file: 'lib/lease/LeaseRounds.ts',
     text: "if (kept.kind === 'lost') this.#releaseLeftovers(quorumLock);",
     replacement: "if (kept.kind === 'lost');",
-    spec: 'spec/unit/lease/storedLocks.spec.ts',
+    spec: 'spec/virtual/lease/storedLocks.spec.ts',
     title: 'is removed from a minority that still has it',
   },
   {
@@ -79,7 +79,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     file: 'lib/quorum/QuorumLock.ts',
     text: 'this.limitTtl(ttlMs) + driftMs',
     replacement: 'this.limitTtl(ttlMs) - driftMs',
-    spec: 'spec/unit/lease/storedLocks.spec.ts',
+    spec: 'spec/virtual/lease/storedLocks.spec.ts',
     title: 'is shortened to its keepFor',
   },
   {
@@ -87,7 +87,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     file: 'lib/quorum/QuorumLock.ts',
     text: 'Math.max(1, Math.min(ttlMs, Math.ceil(this.#requestedEndMs - performance.now())))',
     replacement: 'Math.min(ttlMs, Math.ceil(this.#requestedEndMs - performance.now()))',
-    spec: 'spec/unit/lease/storedLocks.spec.ts',
+    spec: 'spec/virtual/lease/storedLocks.spec.ts',
     title: 'ends without an error if its keepFor has passed',
   },
   {
@@ -111,7 +111,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     file: 'lib/quorum/QuorumLock.ts',
     text: 'if (round === this.#round) this.setState',
     replacement: 'this.setState',
-    spec: 'spec/unit/acquire/far-master.spec.ts',
+    spec: 'spec/virtual/acquire/far-master.spec.ts',
     title: 'leaves nothing there after a hand-over',
   },
   {
@@ -127,7 +127,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     file: 'lib/lease/QuorumLease.ts',
     text: 'leasesWithSharedToken.has(this) ? null',
     replacement: 'false ? null',
-    spec: 'spec/unit/lease/otherProcesses.spec.ts',
+    spec: 'spec/virtual/lease/otherProcesses.spec.ts',
     title: 'stays when the lease of the drop-in class expires',
   },
   {
@@ -135,7 +135,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     file: 'lib/protocol/lua/lib/removeAndRevoke.lua',
     text: 'if wasRemoved or minMs > 0 then',
     replacement: 'if wasRemoved then',
-    spec: 'spec/unit/lease/otherProcesses.spec.ts',
+    spec: 'spec/virtual/lease/otherProcesses.spec.ts',
     title: 'where the forced release found nothing to delete',
   },
   {
@@ -175,7 +175,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     file: 'lib/lease/Renewer.ts',
     text: 'if (isSkipped) void verifyInstead(renewal);',
     replacement: '',
-    spec: 'spec/unit/lease/noticedLosses.spec.ts',
+    spec: 'spec/virtual/lease/noticedLosses.spec.ts',
     title: 'is noticed if the extension has reached maxHold',
   },
   {
@@ -183,7 +183,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     file: 'lib/lease/Renewer.ts',
     text: 'if (renewal.isVerifying) return;',
     replacement: '',
-    spec: 'spec/unit/lease/noticedLosses.spec.ts',
+    spec: 'spec/virtual/lease/noticedLosses.spec.ts',
     title: 'is not verified again while a verification waits',
   },
   {
@@ -191,7 +191,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     file: 'lib/lease/LeaseRounds.ts',
     text: "if (outcome.kind === 'lost')",
     replacement: "if (kept.kind === 'lost')",
-    spec: 'spec/unit/lease/noticedLosses.spec.ts',
+    spec: 'spec/virtual/lease/noticedLosses.spec.ts',
     title: 'is not reported if the keepFor may have run out',
   },
   {
@@ -223,7 +223,7 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
     file: 'lib/protocol/lua/extend.lua',
     text: 'others and others.ownExpiryMs - nowMs() or previousTtlMs',
     replacement: 'previousTtlMs',
-    spec: 'spec/unit/protocol/readerExpiry.spec.ts',
+    spec: 'spec/virtual/protocol/readerExpiry.spec.ts',
     title: 'keeps its own TTL',
   },
 ];

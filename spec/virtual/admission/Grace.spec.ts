@@ -14,7 +14,7 @@ import { infoOf } from '../../simulation/server/info';
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import { GUARD_MS, hasKey, restartEmpty, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';
 import { useYoungServers } from '../../support/youngServers';
-import { RecordKeeper } from './RecordKeeper';
+import { RecordKeeper } from '../../support/RecordKeeper';
 
 const TTL_MS = 5 * GUARD_MS;
 const QUIET = { logger: { warn() {}, error() {} } };

@@ -8,7 +8,7 @@ import { decodeClaim, encodeClaim, encodeGuardState } from '../../../lib/protoco
 import type { SimulatedServer } from '../../simulation/server/SimulatedServer';
 import { GUARD_MS, restartEmpty, useVirtualMasters } from '../../support/virtualMasters';
 import { buildGuardState, ownMembership } from '../../support/guardStates';
-import { CLOCK_MS, RecordKeeper } from './RecordKeeper';
+import { CLOCK_MS, RecordKeeper } from '../../support/RecordKeeper';
 
 /** The ids of the processes that have a copy claim on a server. */
 function claimantsOn({ keyspace }: SimulatedServer): readonly string[] {

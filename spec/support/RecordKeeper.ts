@@ -1,13 +1,13 @@
-import type { AdmissionContext } from '../../../lib/admission/guardReading';
-import { MasterError } from '../../../lib/protocol/errors';
-import { KnownIncarnation } from '../../../lib/master/KnownIncarnation';
-import type { MasterState } from '../../../lib/master/MasterState';
-import type { Candidate } from '../../../lib/master/Master';
-import { parseServerInfo, type ServerInfo } from '../../../lib/protocol/ServerInfo';
-import { decodeGuardState, type GuardState, type MembershipEntry } from '../../../lib/protocol/guardRecord';
-import { READ_GUARD } from '../../../lib/protocol/guardScripts';
-import { buildEntry } from '../../support/guardStates';
-import { endpointAt } from '../../support/endpointAt';
+import type { AdmissionContext } from '../../lib/admission/guardReading';
+import { MasterError } from '../../lib/protocol/errors';
+import { KnownIncarnation } from '../../lib/master/KnownIncarnation';
+import type { MasterState } from '../../lib/master/MasterState';
+import type { Candidate } from '../../lib/master/Master';
+import { parseServerInfo, type ServerInfo } from '../../lib/protocol/ServerInfo';
+import { decodeGuardState, type GuardState, type MembershipEntry } from '../../lib/protocol/guardRecord';
+import { READ_GUARD } from '../../lib/protocol/guardScripts';
+import { buildEntry } from './guardStates';
+import { endpointAt } from './endpointAt';
 
 /** The time on the clock of every {@link RecordKeeper}. */
 export const CLOCK_MS = 1_000_000;
