@@ -7,7 +7,7 @@ const MOCHA = join(ROOT, 'node_modules/mocha/bin/mocha.js');
 const FIXTURE = join(__dirname, 'fixtures/leaks.ts');
 
 interface Report {
-  readonly stats: { readonly passes: number };
+  readonly stats: { readonly tests: number; readonly passes: number };
   readonly failures: readonly { readonly fullTitle: string; readonly err: { readonly message: string } }[];
 }
 
@@ -28,7 +28,7 @@ describe('The leak checks of the test suite', function () {
 
   it('make the run fail', () => {
     expect(exitCode).to.be.above(0);
-    expect(report.stats.passes).to.equal(10);
+    expect(report.stats.passes).to.equal(9);
   });
 
   for (const [suite, kind] of [
@@ -50,12 +50,6 @@ describe('The leak checks of the test suite', function () {
     const [message, ...more] = messagesOf('listeners "after all" hook');
     expect(message).to.match(/^"listeners" .* left behind: MaxListenersExceededWarning: .*SIGUSR2/);
     expect(more).to.eql([]);
-  });
-
-  it('make a test fail that leaves an unhandled rejection', () => {
-    // Mocha reports a test twice when it continues after an uncaught error.
-    const messages = new Set(messagesOf('rejection'));
-    expect([...messages]).to.eql(['nobody handles this', 'unhandled rejection: nor this']);
   });
 
   it('name a test outside of any suite', () => {
@@ -80,6 +74,24 @@ describe('The check for lost assertions', function () {
       ['A test loses a failure', `${lost} the callback has run`],
       ['A test fails by itself', 'it is reported once'],
     ]);
+  });
+});
+
+describe('The check for unhandled rejections', function () {
+  this.timeout(300_000);
+
+  it('reports each test that leaves one, and lets the following tests run', async () => {
+    const { stdout } = await runMocha('unhandledRejections.ts', join(__dirname, 'fixtures/rejections.ts'));
+    const { stats, failures } = JSON.parse(stdout) as Report;
+
+    const unhandled = 'a rejection was not handled:';
+    expect(failures.map(({ fullTitle, err }) => [fullTitle, err.message])).to.eql([
+      ['A test leaves an error', `${unhandled} Error: nobody handles this`],
+      ['A test leaves a string', `${unhandled} nor this`],
+      ['A test whose cleanup ends a call fails before it awaits that call', 'the first failure'],
+      ['"after all" hook: afterAll in "{root}"', `${unhandled} Error: after the last test`],
+    ]);
+    expect(stats.tests).to.equal(6);
   });
 });
 

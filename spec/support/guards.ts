@@ -1,4 +1,4 @@
-/** Mocha root hooks that fail the run on leaked resources, leaked listeners and unhandled rejections. */
+/** Mocha root hooks that fail the run on leaked resources and leaked listeners. */
 
 import type { Suite } from 'mocha';
 
@@ -27,7 +27,6 @@ type Census = ReadonlyMap<string, number>;
 let baseline: Census = new Map();
 const warnings: Error[] = [];
 const outside: string[] = [];
-const rejections = new WeakSet<Promise<unknown>>();
 
 // Node parses these certificates whenever it starts, which can take 100 ms for each of the specs' many processes.
 delete process.env['NODE_EXTRA_CA_CERTS'];
@@ -42,14 +41,6 @@ for (const print of process.listeners('warning')) {
 
 process.on('warning', (warning) => {
   if (warning.name === 'MaxListenersExceededWarning') warnings.push(warning);
-});
-
-// Throwing here causes an uncaught exception, which fails the running test. Mocha re-emits the event for other
-// listeners, so each promise is reported only once.
-process.on('unhandledRejection', (reason, promise) => {
-  if (rejections.has(promise)) return;
-  rejections.add(promise);
-  throw reason instanceof Error ? reason : new Error(`unhandled rejection: ${String(reason)}`, { cause: reason });
 });
 
 /**
