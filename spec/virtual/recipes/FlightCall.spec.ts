@@ -1,6 +1,7 @@
 import { expect } from 'chai';
-import { useFakeTimers } from 'sinon';
+import { restore, stub, useFakeTimers } from 'sinon';
 import { type Flight, type Lease, RedisLock, resetMemoryLocks, singleFlight, type SingleFlight } from '../../../lib';
+import { Locker } from '../../../lib/api/Locker';
 import { ACQUIRE_CHANNEL } from '../../../lib/observe/tracing';
 import { QUEUE_PREFIX } from '../../../lib/protocol/constants';
 import { FlightCall } from '../../../lib/recipes/FlightCall';
@@ -33,6 +34,7 @@ describe('A flight', () => {
     lock = await masters.open();
     flight = singleFlight(lock, { ttl: GUARD_MS });
   });
+  afterEach(() => restore());
 
   /** Starts a call and then a second one that follows it. Only the first can be cancelled. */
   async function startTwo(first: Flight<string>, second = first): Promise<TwoCalls> {
@@ -64,11 +66,20 @@ describe('A flight', () => {
   });
 
   it('gives an error of the lock that any caller would get to all of them, without another attempt', async () => {
+    // A bad key is refused within a few microtasks, which may be before the second call has joined the first.
+    const joined = gate();
+    const attempt = stub(Locker.prototype, 'tryAcquire').callsFake(async function (this: Locker, options) {
+      await joined.passed;
+      return await attempt.wrappedMethod.call(this, options);
+    });
     const calls = [1, 2].map(() => outcomeOf(flight(`${QUEUE_PREFIX}key`, missing(never))));
+    await masters.advance(0);
+    joined.open();
     const [first, second] = await masters.run(Promise.all(calls));
 
     expect(first).to.have.property('code', 'BAD_KEY');
     expect(second).to.equal(first);
+    expect(attempt.callCount).to.equal(1);
   });
 
   it('computes the value itself if the group that it was about to join has ended', async () => {
