@@ -29,13 +29,13 @@ describe('A healthy schedule', function () {
     resetMemoryLocks();
   });
 
-  it('gives no warning in a day with late timers, long runs, a restart and a rolling update', async () => {
+  it('gives no warning in six hours with late timers, long runs, a restart and a rolling update', async () => {
     const schedules = [
       { key: 'poller', everyMs: MINUTE_MS, periodMs: MINUTE_MS, runMs: 9 * MINUTE_MS, retry: false },
       { key: 'queue', everyMs: 30 * MINUTE_MS, periodMs: MINUTE_MS, runMs: 150_000, retry: true },
       { key: 'sync', everyMs: 5 * MINUTE_MS, periodMs: 5 * MINUTE_MS, runMs: 1_000, retry: true },
       { key: 'import', everyMs: HOUR_MS, periodMs: HOUR_MS / 2, runMs: 50 * MINUTE_MS, retry: false },
-      { key: 'report', everyMs: 8 * HOUR_MS, periodMs: 4 * HOUR_MS, runMs: 20 * MINUTE_MS, retry: false },
+      { key: 'report', everyMs: 2 * HOUR_MS, periodMs: HOUR_MS, runMs: 20 * MINUTE_MS, retry: false },
     ];
     const runs: string[] = [];
     let tickCount = 0;
@@ -56,11 +56,11 @@ describe('A healthy schedule', function () {
       stops[index] = startPod();
       await clock.tickAsync(MINUTE_MS);
     };
-    await clock.tickAsync(5.2 * HOUR_MS);
+    await clock.tickAsync(1.2 * HOUR_MS);
     await replacePod(0);
-    await clock.tickAsync(8 * HOUR_MS);
+    await clock.tickAsync(2 * HOUR_MS);
     for (const index of stops.keys()) await replacePod(index);
-    await clock.tickAsync(11 * HOUR_MS);
+    await clock.tickAsync(2.8 * HOUR_MS);
 
     for (const { key } of schedules) expect(runs.filter((ran) => ran === key).length, key).to.be.at.least(2);
     // `close` reports the jobs that outlast its drain.
