@@ -82,10 +82,10 @@ export class RecipeCalls {
   runCampaign(client: Client, { ttlMs, failsAfterMs }: Candidacy): void {
     const { exclusiveWork, progress, violations } = this.checker;
     const key = client.fullKey(LEADER_KEY);
-    // A `close` that is still waiting for holders stops a new campaign too.
-    const { finishedCloseCount } = client;
+    // A `close` that is still waiting for holders stops a new campaign too, unless `open` has been called since.
+    const { pastCloseCount } = client;
     client.call({ name: `campaign ${key}`, maxMs: Infinity, isCancellable: true }, async ({ cancel }) => {
-      const isStopped = (): boolean => cancel.signal.aborted || client.closeCount > finishedCloseCount;
+      const isStopped = (): boolean => cancel.signal.aborted || client.closeCount > pastCloseCount;
       const candidate = { client, cancel, isStopped, isLeading: false };
       let endWait = progress.onWaiting({ client, key, kind: 'no leader' });
       const lead = async ({ signal }: { readonly signal: CancelSignal }): Promise<void> => {

@@ -351,6 +351,17 @@ export const REGRESSIONS: Readonly<Record<string, Schedule>> = {
       { afterMs: 0, kind: 'campaign', client: 0, ttlMs: 1000, failsAfterMs: null },
     ],
   },
+  'the checker expected an unfinished `close` to stop a campaign that was started after the next `open`': {
+    seed: 0,
+    masters: 3,
+    clients: 1,
+    latencyMs: 5,
+    steps: [
+      { afterMs: 0, kind: 'campaign', client: 0, ttlMs: 1000, failsAfterMs: null },
+      { afterMs: 1000, kind: 'close', client: 0, ms: 1 },
+      { afterMs: 2, kind: 'campaign', client: 0, ttlMs: 1000, failsAfterMs: null },
+    ],
+  },
 };
 
 function fenced() {
