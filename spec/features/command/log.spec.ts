@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -7,9 +7,12 @@ import { bundle } from '../../support/typescript';
 
 describe('The log of the redlock command', function () {
   this.timeout(300_000);
+  let child: ChildProcessWithoutNullStreams;
+  // After a failure, the child would wait for its input forever, and keep the run from ending.
+  afterEach(() => child.kill());
 
   it('queues lines without blocking while nobody reads stderr, and counts those that it drops', async () => {
-    const child = spawn(process.execPath, [bundle(join(__dirname, 'logLines.ts'))], { stdio: 'pipe' });
+    child = spawn(process.execPath, [bundle(join(__dirname, 'logLines.ts'))], { stdio: 'pipe' });
     child.stderr.pause();
     // This output proves that the event loop is not blocked.
     expect(String((await once(child.stdout, 'data'))[0])).to.equal('queued\n');
