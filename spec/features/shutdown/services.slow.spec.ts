@@ -110,9 +110,13 @@ describe('shutDownOnSignal', function () {
       });
 
       if (work.protocol !== 'http') return;
-      it('finishes the requests of a busy client and a slow one, and leaves stuck work its lock after the client has gone', async () => {
+      it('leaves stuck work its lock after the client has gone', () => stopStuck(startOf(name, work), work, true));
+
+      // `repository/manual/shutdown` runs these clients against each service that has a single process.
+      if (work.processes === undefined) return;
+      it('finishes the requests of a busy client and a slow one', async () => {
         const start = startOf(name, work);
-        await Promise.all([stopWithBusyClient(start), stopWithSlowClient(start), stopStuck(start, work, true)]);
+        await Promise.all([stopWithBusyClient(start), stopWithSlowClient(start)]);
       });
     });
   }
