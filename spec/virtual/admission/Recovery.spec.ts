@@ -41,6 +41,13 @@ describe('The recovery of a master that has lost its data', () => {
     return (await masters.run(holder.acquireLease(null, 'fenced', GUARD_MS, { fencing: true }))).fencingToken;
   }
 
+  /** The process that runs the job exits. Otherwise it would write its marker back, and hide a missing copy. */
+  async function leaveRunMarker(): Promise<void> {
+    const job = await masters.open();
+    await masters.run(oncePer(job.mutex('job', { ttl: GUARD_MS }), 100 * GUARD_MS, () => {}));
+    await masters.run(job.close(null));
+  }
+
   async function restartC(): Promise<void> {
     restartEmpty(c);
     await masters.advanceUntil(() => !canCVote());
@@ -111,7 +118,7 @@ describe('The recovery of a master that has lost its data', () => {
     });
 
     it('copies the run markers of the remaining master, which outlast the quarantine', async () => {
-      await masters.run(oncePer(holder.mutex('job', { ttl: GUARD_MS }), 100 * GUARD_MS, () => {}));
+      await leaveRunMarker();
       a.crash();
       await restartC();
       await masters.advanceUntil(canCVote, GUARD_MS + SETTLING_MS);
@@ -120,7 +127,7 @@ describe('The recovery of a master that has lost its data', () => {
     });
 
     it('needs another quarantine if the master is flushed at the very end of the first', async () => {
-      await masters.run(oncePer(holder.mutex('job', { ttl: GUARD_MS }), 100 * GUARD_MS, () => {}));
+      await leaveRunMarker();
       a.crash();
       await restartC();
       await masters.advanceUntil(() => hasKey(c, `job${RUN_MARKER_SUFFIX}`), GUARD_MS + SETTLING_MS);
