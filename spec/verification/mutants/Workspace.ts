@@ -7,7 +7,9 @@ import { onProcessExit } from '../../support/onProcessExit';
 import { removeFolder } from '../../support/removeFolder';
 import { type Mutant, mutate, ROOT } from './Mutant';
 
-const COPIED = ['lib', 'spec', 'scripts', 'examples/redis', 'package.json', 'tsconfig.json', '.mocharc.json'];
+/** The fixtures that run a program in a process of its own also load the manual. */
+const PAGES = ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'docs'];
+const COPIED = ['lib', 'spec', 'scripts', 'examples', 'package.json', 'tsconfig.json', '.mocharc.json', ...PAGES];
 
 /** Mocha cannot interrupt a bug that loops without yielding. */
 const MAX_RUN_MS = 300_000;
