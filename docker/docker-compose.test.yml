@@ -50,7 +50,7 @@ services:
     command: redis-server --save "" --appendonly no --protected-mode no ${MASTER_7_ARGS:-}
     ports: ['127.0.0.1:${MASTER_7_PORT:-6387}:6379']
   tests:
-    image: node:22
+    image: node:26
     profiles: ['tests']
     working_dir: /app
     # Work on a copy of the sources, so that the container does not use the host's node_modules.

@@ -40,7 +40,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - name: Check that the tag names the version in package.json
         run: |
           version=$(node --print 'require("./package.json").version')
@@ -65,10 +65,10 @@ jobs:
       # npm uses this token to sign the provenance statement, and to identify the workflow as a trusted publisher.
       id-token: write
     steps:
-      # Trusted publishing needs npm 11.5.1 or later, which Node.js 24 includes.
+      # Trusted publishing needs npm 11.5.1 or later, which Node.js 26 includes.
       - uses: actions/setup-node@v7
         with:
-          node-version: 24
+          node-version: 26
       - uses: actions/download-artifact@v8
         with:
           name: package

@@ -2,18 +2,19 @@
  * A complete OpenTelemetry setup, which prints its spans and metrics. Install the API and the SDK together, because the
  * SDK may not accept the newest API:
  *
- *     npm install @opentelemetry/api@1.9 @opentelemetry/context-async-hooks@2 \
- *       @opentelemetry/sdk-metrics@2 @opentelemetry/sdk-trace-base@2
+ *     npm install @opentelemetry/api@1.10 @opentelemetry/context-async-hooks@3 \
+ *       @opentelemetry/sdk-metrics@3 @opentelemetry/sdk-trace@3
  */
 import { context, metrics, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { ConsoleMetricExporter, MeterProvider, PeriodicExportingMetricReader } from '@opentelemetry/sdk-metrics';
-import { BasicTracerProvider, ConsoleSpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
+import { ConsoleSpanExporter, SimpleSpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
 import { RedisLock } from 'pip-services4-redlock-node';
 import { instrumentLocks } from 'pip-services4-redlock-node/opentelemetry';
 
 // In production, use the exporters for your collector.
-const tracing = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(new ConsoleSpanExporter())] });
+const processor = new SimpleSpanProcessor({ exporter: new ConsoleSpanExporter() });
+const tracing = new TracerProvider({ spanProcessors: [processor] });
 const reader = new PeriodicExportingMetricReader({ exporter: new ConsoleMetricExporter() });
 const metering = new MeterProvider({ readers: [reader] });
 context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());

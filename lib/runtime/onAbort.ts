@@ -27,9 +27,7 @@ export function onAbort(signal: AbortSignal, callback: () => void): () => void {
 /**
  * Aborts a controller as soon as one of the signals has fired, with the reason of that signal.
  *
- * `AbortSignal.any` cannot be undone, and leaks before Node.js 26: its signal is never freed while it has a listener,
- * even after it has fired, and on Node.js 20 a long-lived source keeps an entry for every signal that was ever combined
- * from it.
+ * `AbortSignal.any` cannot be undone, and only a controller can also be aborted for a reason of its own.
  *
  * @returns a function that disconnects the controller from the signals
  */

@@ -1,10 +1,6 @@
 /**
- * Everything that the library learns from stack traces. No API answers these two questions, and released behavior
- * depends on both:
- *
- * - Which async functions are awaiting the current call? This is how DEADLOCK is detected, and how a drain recognizes
- *   the calls of a holder.
- * - Is `AbortSignal.any` reading a signal? Firing the signal at that moment would crash Node.js.
+ * Finds the async functions that are awaiting the current call. No API tells that, so it is read from a stack trace.
+ * This is how DEADLOCK is detected, and how a drain recognizes the calls of a holder.
  */
 import { runInNewContext } from 'node:vm';
 import { ShortLivedMap } from './ShortLivedMap';
@@ -135,11 +131,6 @@ export class AwaiterSearch<Candidate extends Named> {
       Object.setPrototypeOf(member.run, group.run);
     }
   }
-}
-
-/** Whether Node's `AbortSignal.any` is among the nearest callers. */
-export function isCalledByAbortSignalAny(): boolean {
-  return /AbortSignal\.any \(node:/.test(new Error().stack ?? '');
 }
 
 function rename(target: object, name: string): void {

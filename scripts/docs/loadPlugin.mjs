@@ -1,4 +1,4 @@
-/** The file that `typedoc.json` names as its plugin. TypeDoc cannot import TypeScript by itself on Node.js 20. */
+/** The file that `typedoc.json` names as its plugin. Node.js does not resolve the plugin's `.mjs` imports to `.mts` files. */
 import { register } from 'tsx/esm/api';
 
 register();

@@ -68,5 +68,5 @@ process.once('disconnect', exitWithParent);
 void main(JSON.parse(process.argv[2] ?? '') as Job).finally(() => {
   // The process must now exit by itself, which shows that a closed RedisLock leaves no handle open.
   process.off('disconnect', exitWithParent);
-  process.disconnect();
+  process.disconnect?.();
 });

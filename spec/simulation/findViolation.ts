@@ -1,10 +1,10 @@
 /** Runs a schedule in search of a violation, and shrinks a failing schedule to a short one. */
 
-import fc from 'fast-check';
 import type { Violation } from './checker/Violations';
 import type { DeliberateFault } from './deliberateFaults';
+import { samplesOf, shrink } from './sampling';
 import { describeSchedule } from './schedule/describeSchedule';
-import { randomSchedule, schedulesOf, type Mix } from './schedule/randomSchedules';
+import { schedulesOf, type Mix } from './schedule/randomSchedules';
 import type { Schedule } from './schedule/Schedule';
 import { Simulation } from './Simulation';
 
@@ -30,14 +30,13 @@ export function findViolation(schedule: Schedule, fault: Partial<DeliberateFault
  * @returns the shortest schedule and its violation as text, or null if the seed produces no violation
  */
 export function shrinkViolation(seed: number, mix: Mix): string | null {
-  const original = randomSchedule(seed, mix);
-  const violation = findViolation(original);
+  const original = samplesOf(schedulesOf(mix), seed).next().value;
+  const violation = findViolation(original.value);
   if (violation === null) return null;
   let runs = 0;
-  const isDifferent = (schedule: Schedule): boolean =>
-    (runs += 1) > MAX_SHRINKING_RUNS || findViolation(schedule)?.kind !== violation.kind;
-  const { counterexample } = fc.check(fc.property(schedulesOf(mix), isDifferent), { seed, numRuns: 1 });
-  const shortest = counterexample?.[0] ?? original;
+  const failsAlike = (schedule: Schedule): boolean =>
+    (runs += 1) <= MAX_SHRINKING_RUNS && findViolation(schedule)?.kind === violation.kind;
+  const shortest = shrink(schedulesOf(mix), original, failsAlike);
   return `${mix}, seed ${seed}: ${describeSchedule(shortest)}\n  ${textOf(findViolation(shortest))}`;
 }
 

@@ -3,7 +3,7 @@
  * server and to a real one.
  */
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { channelName } from '../../lib/protocol/waitQueue';
 import { MasterConnection } from '../support/MasterConnection';
 import { RedisServer } from '../support/RedisServer';
@@ -52,7 +52,7 @@ describe('The simulated Redis server', () => {
         await real.rejectWrites(null);
       }
     };
-    await fc.assert(fc.asyncProperty(sequences, compare), { seed: SEED, numRuns: SEQUENCES });
+    await fc.assert(fc.property(sequences, compare), { seed: SEED, numRuns: SEQUENCES });
   });
 
   it('gives the same replies to single commands as a real server', async () => {
@@ -70,7 +70,7 @@ describe('The simulated Redis server', () => {
       compared += 1;
       await pair.compareContents();
     };
-    await fc.assert(fc.asyncProperty(singleCommands, compare), { seed: SEED, numRuns: SINGLE_COMMANDS });
+    await fc.assert(fc.property(singleCommands, compare), { seed: SEED, numRuns: SINGLE_COMMANDS });
     // The simulation may lack commands that the library does not use, but the test must not skip too many.
     expect(compared).to.be.above(0.8 * SINGLE_COMMANDS);
   });

@@ -51,7 +51,7 @@ export class HostileMaster {
     const upstream =
       this.upstreamPort === null ? null : this.#connectUpstream(this.upstreamPort, client, pending, respond);
     let unread = Buffer.alloc(0);
-    client.on('data', (chunk) => {
+    client.on('data', (chunk: Buffer) => {
       unread = Buffer.concat([unread, chunk]);
       for (let command = parseReply(unread); command !== null; command = parseReply(unread)) {
         const bytes = unread.subarray(0, command.end);
@@ -75,7 +75,7 @@ export class HostileMaster {
     client.on('close', () => upstream.destroy());
     upstream.on('close', () => client.destroy());
     let unread = Buffer.alloc(0);
-    upstream.on('data', (chunk) => {
+    upstream.on('data', (chunk: Buffer) => {
       unread = Buffer.concat([unread, chunk]);
       for (let end = replyEnd(unread, 0); end !== null; end = replyEnd(unread, 0)) {
         const reply = unread.subarray(0, end);

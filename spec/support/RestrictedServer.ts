@@ -126,7 +126,7 @@ export class RestrictedServer {
     }
     upstream.pipe(client);
     let unread = Buffer.alloc(0);
-    client.on('data', (chunk) => {
+    client.on('data', (chunk: Buffer) => {
       unread = Buffer.concat([unread, chunk]);
       for (let command = parseReply(unread); command !== null; command = parseReply(unread)) {
         unread = unread.subarray(command.end);

@@ -28,10 +28,7 @@ export class ServerCloser {
   #hasKeptIdleSockets = false;
   readonly #sockets = new Set<Socket>();
   readonly #openSockets = new InFlight();
-  /**
-   * The latest unfinished response of each connection. A list of all responses would grow, because Node.js 20 emits no
-   * `close` for a pipelined one whose client has gone.
-   */
+  /** The latest unfinished response of each connection. Pipelined responses are sent in order, so it ends last. */
   readonly #responses = new Map<Socket, ServerResponse>();
   readonly #busySockets = new InFlight();
 
@@ -134,8 +131,7 @@ export class ServerCloser {
 /**
  * A keep-alive connection would bring one request after another. Event streams and proxies set `Connection: keep-alive`
  * themselves, and Node.js lets that header override `shouldKeepAlive`. So the header is replaced in `writeHead`, which
- * also sends implicit headers. After an earlier `setHeader`, that method would reject a list of pairs, and on
- * Node.js 20 keep only the last of several cookies.
+ * also sends implicit headers. After an earlier `setHeader`, that method would reject a list of pairs.
  */
 function endKeepAlive(response: ServerResponse): void {
   if (response.headersSent) return;

@@ -1,6 +1,5 @@
 import { getEventListeners, setMaxListeners } from 'node:events';
 import { abortOnRead } from '../../lease/leaseSignal';
-import { isSourceOfSignal } from '../../runtime/isSourceOfSignal';
 import { stoppingController } from './stoppingController';
 
 /** Fires the signal that `shutDownOnSignal` returns, and notices whether the program or a `campaign` uses it. */
@@ -27,10 +26,15 @@ export class StoppingSignal {
 
   fire(): void {
     const { signal } = this.#controller;
-    // From Node.js 24 on, `AbortSignal.any` neither reads its sources nor listens to them.
+    // Node's `AbortSignal.any` neither reads its sources nor listens to them.
     const wasUsed = this.#isUsed || getEventListeners(signal, 'abort').length > 0 || isSourceOfSignal(signal);
     this.#controller.abort();
     // Deno's `abort()` reads the signal, which must not count as a use.
     this.#isUsed = wasUsed;
   }
+}
+
+/** Whether `AbortSignal.any` has combined this signal with others. Only a symbol of Node.js shows that. */
+function isSourceOfSignal(signal: AbortSignal): boolean {
+  return Object.getOwnPropertySymbols(signal).some(({ description }) => description === 'kDependantSignals');
 }

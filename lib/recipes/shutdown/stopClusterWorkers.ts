@@ -1,8 +1,7 @@
 import type { Cluster, Worker } from 'node:cluster';
 
 /** An import would slow down the start of every program. Early versions of Bun 1.2 lack this function. */
-const loadCluster = (): Cluster | undefined =>
-  process.getBuiltinModule?.('node:cluster') as unknown as Cluster | undefined;
+const loadCluster = (): Cluster | undefined => process.getBuiltinModule?.('node:cluster');
 
 const clusterWorkers = (): readonly Worker[] =>
   Object.values(loadCluster()?.workers ?? {}).filter((worker) => worker !== undefined);

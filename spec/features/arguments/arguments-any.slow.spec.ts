@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isLockError } from '../../../lib';
 import { addressesOf, useLocks, useMasters } from '../../support/locks';
 
@@ -52,7 +52,7 @@ describe('An acquire with arbitrary values as the key, TTL and options', () => {
     const any = fc.constantFrom(...VALUES);
     const oftenValid = (valid: unknown): fc.Arbitrary<unknown> => fc.oneof(fc.constant(valid), any);
     await fc.assert(
-      fc.asyncProperty(oftenValid('a'), oftenValid(60_000), oftenValid({ timeout: 0 }), async (keys, ttl, options) => {
+      fc.property(oftenValid('a'), oftenValid(60_000), oftenValid({ timeout: 0 }), async (keys, ttl, options) => {
         try {
           const lease = await lock.acquireLease(null, keys as never, ttl as never, options as never);
           for (const key of lease.keys) expect(await masters[0]?.command('EXISTS', key)).to.equal(1);

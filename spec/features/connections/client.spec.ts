@@ -84,7 +84,7 @@ describe('The client of a master', () => {
   it('exposes the keys of a script to tracing tools, but not its lock tokens', async () => {
     const seen: unknown[] = [];
     const record = (context: object): void => void seen.push(structuredClone(context));
-    const channel = tracingChannel<string, object>('ioredis:command');
+    const channel = tracingChannel('ioredis:command');
     const listeners = { start: record, end: record, asyncStart: record, asyncEnd: record, error: record };
     const redis = await connect(server.port);
     channel.subscribe(listeners);

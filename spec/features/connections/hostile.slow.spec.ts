@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isLockError, type Lease, type RedisLock } from '../../../lib';
 import { addressesOf, collectWarnings, LONG, useLocks, useMasters } from '../../support/locks';
 import { HostileMaster, type ReplyScript } from '../../support/HostileMaster';
@@ -128,7 +128,7 @@ describe('A master that sends wrong replies', () => {
     if (first === undefined || second === undefined) throw new Error('no masters');
     const master = await start(() => 'close');
     await fc.assert(
-      fc.asyncProperty(fc.array(reply, { minLength: 1, maxLength: 12 }), async (replies) => {
+      fc.property(fc.array(reply, { minLength: 1, maxLength: 12 }), async (replies) => {
         master.replyScript = replyingWith(replies);
         await contend(
           [first, master, second],
@@ -145,7 +145,7 @@ describe('A master that sends wrong replies', () => {
     if (first === undefined || second === undefined || behind === undefined) throw new Error('no masters');
     const master = await start(() => null, behind.port);
     await fc.assert(
-      fc.asyncProperty(fc.array(reply, { minLength: 1, maxLength: 6 }), async (replies) => {
+      fc.property(fc.array(reply, { minLength: 1, maxLength: 6 }), async (replies) => {
         await contend(
           [first, master, second],
           () => (master.replyScript = replyingWith(replies, /^EVALSHA$/)),
@@ -159,7 +159,7 @@ describe('A master that sends wrong replies', () => {
   it('makes open fail with a documented error if it is the only master', async () => {
     const master = await start(() => 'close');
     await fc.assert(
-      fc.asyncProperty(fc.array(reply, { minLength: 1, maxLength: 8 }), async (replies) => {
+      fc.property(fc.array(reply, { minLength: 1, maxLength: 8 }), async (replies) => {
         master.replyScript = replyingWith(replies);
         const lock = locks.create(
           {

@@ -103,7 +103,7 @@ async function run(): Promise<void> {
     cases.map(({ name, outcomes }, index) => [name, { before: before[index] ?? {}, after: outcomes }]),
   );
   marker.client.disconnect();
-  process.send?.(report, () => process.disconnect());
+  process.send?.(report, () => process.disconnect?.());
 }
 
 void run();

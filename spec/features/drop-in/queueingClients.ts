@@ -8,6 +8,8 @@ export const QUEUEING_PACKAGES = ['ioredis', 'ioredis5', 'ioredis4', 'iovalkey']
 /** Loads the classes of one of those packages. They are alike enough to share the types of `ioredis`. */
 export function classesOf(name: string): Pick<typeof ioredis, 'Redis' | 'Cluster'> {
   // In a bundle, only `__dirname` still points into the project.
-  const loaded = createRequire(join(__dirname, 'index.js'))(name) as typeof ioredis;
+  const loaded = createRequire(join(__dirname, 'index.js'))(name) as Pick<typeof ioredis, 'Cluster'> & {
+    readonly default: typeof ioredis.Redis;
+  };
   return { Redis: loaded.default, Cluster: loaded.Cluster };
 }

@@ -1,6 +1,6 @@
 /** Compares `memory://` with a real server in states that the random calls of `replies.spec.ts` never reach. */
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MemoryServer } from '../../../lib/memory/MemoryServer';
 import type { AcquireCommand } from '../../../lib/protocol/acquire';
 import {
@@ -181,6 +181,6 @@ describe('The memory:// server at the limits of the scripts', () => {
       .map((parts) => parts.join(''))
       // In a range, Redis compares bytes as signed or as unsigned numbers, depending on the processor.
       .filter((pattern) => !/é-|-é/.test(pattern));
-    await fc.assert(fc.asyncProperty(patterns, compare), { seed: 1, numRuns: 500 });
+    await fc.assert(fc.property(patterns, compare), { seed: 1, numRuns: 500 });
   });
 });

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Script } from '../../../lib/protocol/Script';
 import { MemoryServer } from '../../../lib/memory/MemoryServer';
 import { kindOf, permitNumberOf } from '../../../lib/protocol/lockKinds';
@@ -97,7 +97,7 @@ describe('The memory:// server', () => {
   for (const [name, mix] of Object.entries(MIXES)) {
     it(`replies to random ${name} as a real server does`, async () => {
       const sequences = fc.array(fc.oneof(...mix), { maxLength: MAX_CALLS, size: 'max' });
-      await fc.assert(fc.asyncProperty(sequences, compare), { seed: SEED, numRuns: SEQUENCES });
+      await fc.assert(fc.property(sequences, compare), { seed: SEED, numRuns: SEQUENCES });
     });
   }
 });

@@ -1,7 +1,6 @@
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { oncePer, type RedisLock, Redlock, singleFlight } from '../../../lib';
-import { withResolvers } from '../../../lib/runtime/withResolvers';
 import { GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../../support/locks';
 import { rejectionOf } from '../../support/waiting';
 
@@ -42,7 +41,7 @@ describe('The HTTP status of LOCK_TIMEOUT', () => {
   it('is 409 for a nested callback that has not had its turn', async () => {
     const mutex = lock.mutex('key');
     const error = await mutex.withLock(async (within) => {
-      const { promise: isOver, resolve: finish } = withResolvers<void>();
+      const { promise: isOver, resolve: finish } = Promise.withResolvers<void>();
       const first = mutex.withLock(() => isOver, { within });
       const second = await rejectionOf(mutex.withLock(() => {}, { within, timeout: 0 }));
       finish();

@@ -142,7 +142,7 @@ describe('A mutex call inside withLock', () => {
       const [report] = (await once(child, 'message')) as [unknown];
 
       expect(await through).to.equal(42);
-      // AsyncLocalStorage slows down every `await` in the process, so only a reentrant mutex may enable it.
+      // A context costs time in each call, so only a reentrant mutex may enter one.
       expect(report).to.eql({ result: 42, before: 0, after: 1 });
     });
 

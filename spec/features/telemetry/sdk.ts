@@ -3,12 +3,12 @@ import { context, metrics, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { type DataPoint, MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics';
 import {
-  BasicTracerProvider,
+  TracerProvider,
   InMemorySpanExporter,
   type ReadableSpan,
   SimpleSpanProcessor,
   type SpanProcessor,
-} from '@opentelemetry/sdk-trace-base';
+} from '@opentelemetry/sdk-trace';
 import { instrumentation } from '../../../lib/observe/telemetry';
 import { instrumentLocks } from '../../../lib/opentelemetry';
 
@@ -27,9 +27,9 @@ export class Sdk {
     this.stop();
     this.#exporter = new InMemorySpanExporter();
     this.#reader = new OnDemandReader();
-    const spanProcessors = [new SimpleSpanProcessor(this.#exporter), ...processors];
+    const spanProcessors = [new SimpleSpanProcessor({ exporter: this.#exporter }), ...processors];
     context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
-    trace.setGlobalTracerProvider(new BasicTracerProvider({ spanProcessors }));
+    trace.setGlobalTracerProvider(new TracerProvider({ spanProcessors }));
     metrics.setGlobalMeterProvider(new MeterProvider({ readers: [this.#reader] }));
   }
 

@@ -58,7 +58,7 @@ describe('The password on the wire', () => {
   before(async () => {
     server = createServer((socket) => {
       sockets.push(socket);
-      socket.on('error', () => {}).on('data', (bytes) => onData(bytes));
+      socket.on('error', () => {}).on('data', (bytes: Buffer) => onData(bytes));
     });
     await once(server.listen(0, host), 'listening');
     ({ port } = server.address() as AddressInfo);

@@ -114,11 +114,10 @@ describe('The code in the documentation', function () {
     expect(blocks.filter(isIn('yaml'))).to.have.lengthOf.at.least(2);
   });
 
-  // The README tells readers to save an example as an .mjs file, and Node 20 parses neither types nor `await using`.
-  it('is plain JavaScript that runs on Node 20 as printed', () => {
+  // The README tells readers to save an example as an .mjs file, in which Node.js does not accept types.
+  it('is plain JavaScript that runs as printed', () => {
     for (const { file, line, text } of printed.filter(isProgram)) {
       expect(() => transformSync(text, { loader: 'js' }), `${file}:${line}`).not.to.throw();
-      expect(text, `${file}:${line}`).not.to.match(/\bawait using\b/);
     }
   });
 

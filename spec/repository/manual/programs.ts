@@ -75,8 +75,7 @@ export class Programs {
       platform: 'node',
       // NestJS requires optional packages that are not installed, which would make bundling fail.
       external: ['@nestjs/*'],
-      // The programs in examples/ may use `await using`, which Node 20 cannot parse.
-      target: 'node20',
+      target: 'node26',
       format: 'esm',
       banner: { js: BANNER },
     });

@@ -50,7 +50,7 @@ describe('The recipe', () => {
       alias: { 'pip-services4-redlock-node': join(ROOT, 'lib', 'index.ts') },
       bundle: true,
       platform: 'node',
-      target: 'node20',
+      target: 'node26',
     });
     child = fork(join(folder, 'host.cjs'), { execArgv: ['--no-warnings'], env: { REDIS_URL: server.uri } });
   }

@@ -290,13 +290,13 @@ describe('Work that does not end by itself:', function () {
 
   itOfRow('Telemetry', 'loses its last batch, unless cleanUp flushes it', async (remedy) => {
     const start = build(`
-      import { BasicTracerProvider, BatchSpanProcessor } from '@opentelemetry/sdk-trace-base';
+      import { TracerProvider, BatchSpanProcessor } from '@opentelemetry/sdk-trace';
       const exporter = {
         export: ([{ name }], done) => setTimeout(() => (console.log('exported', name), done({ code: 0 })), 100),
         shutdown: async () => {},
       };
-      const spanProcessors = [new BatchSpanProcessor(exporter, { scheduledDelayMillis: 600_000 })];
-      const provider = new BasicTracerProvider({ spanProcessors });
+      const spanProcessors = [new BatchSpanProcessor({ exporter, scheduledDelayMillis: 600_000 })];
+      const provider = new TracerProvider({ spanProcessors });
       provider.getTracer('shop').startSpan('payment').end();
       shutDownOnSignal(lock, REMEDY ? { ${remedy} } : {});`);
     const services = await Promise.all([start(), start(WITH_REMEDY)]);

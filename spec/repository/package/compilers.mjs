@@ -8,15 +8,18 @@ import { demand } from './demand.mjs';
 
 const TIMEOUT_MS = 120_000;
 
-/** The oldest version that the README names, the last 5.x, and the newest version. */
-export const COMPILERS = ['5.2', '5.9', '6.0'];
+/** The oldest version that the README names. It cannot read the types of Node.js 26. */
+const OLDEST = '5.2';
+
+/** The oldest version, and the last one of each major version. */
+export const COMPILERS = [OLDEST, '5.9', '6.0', '7.1'];
 
 const aliasOf = (version) => `typescript-${version}`;
 
 /** The packages that these checks need. They are installed together with the tarball. */
 export const COMPILER_PACKAGES = [
   ...COMPILERS.map((version) => `${aliasOf(version)}@npm:typescript@~${version}`),
-  '@types/node@20',
+  '@types/node@26',
 ];
 
 const consumer = (name) => `
@@ -83,7 +86,8 @@ function writeProjects(folder, name) {
       const checks = { strict: true, exactOptionalPropertyTypes: true, skipDefaultLibCheck: true, noEmit: true };
       const compilerOptions = { ...checks, module, moduleResolution, types, target: 'es2022', lib: ['es2022'] };
       writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
-      return COMPILERS.map((version) => ({ project, version }));
+      const versions = COMPILERS.filter((version) => version !== OLDEST || types.length === 0);
+      return versions.map((version) => ({ project, version }));
     }),
   );
 }

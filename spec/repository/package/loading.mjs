@@ -41,7 +41,7 @@ export function checkLoading(project, name, runWithMaster) {
   runWithMaster(file);
 }
 
-/** Node.js 20 has no compile cache, so a stand-in reports a call. The default folder may belong to another user. */
+/** Reports a use of the compile cache, whose default folder may belong to another user. */
 const CACHE_REPORTER = `
 require('node:module').enableCompileCache = () => console.log('compile cache');
 `;

@@ -22,7 +22,7 @@ async function runContract(requested: string, folder: string, command: readonly 
     const [version = 'a runtime that printed nothing'] = lines;
     console.log(version);
     if (failure !== null) throw new Error(`${version}: ${failure}`);
-    if (!version.startsWith(`${requested.replace('@', ' ')}.`))
+    if (!version.startsWith(requested === 'node' ? 'node ' : `${requested.replace('@', ' ')}.`))
       throw new Error(`${version} ran instead of ${requested}`);
     await checkDeadline(folder, command, masters);
   } finally {

@@ -1,7 +1,6 @@
-/** Says where a version of Node.js, Bun or Deno comes from, and how to start it. */
+/** Says where a version of Bun or Deno comes from, and how to start it. Node.js is the one that is running. */
 import { join } from 'node:path';
 import { demand } from './demand.mjs';
-import { provideNode } from './nodeBinary.mjs';
 
 const { arch, platform } = process;
 
@@ -24,15 +23,14 @@ const BUILDS = {
 };
 
 /**
- * @param folder an existing folder, into which Node.js is installed if necessary
  * @param project the project into which the caller installs the `packages`
  * @returns the npm packages that the runtime needs, and the command that starts it once those are installed
  */
-export function prepareRuntime(requested, folder, project) {
-  const [, name, version] = /^(\w+)@(\d+(?:\.\d+)*)$/.exec(requested) ?? [];
-  if (name === 'node') return { requested, packages: [], command: [provideNode(version, folder)] };
+export function prepareRuntime(requested, project) {
+  if (requested === 'node') return { requested, packages: [], command: [process.execPath] };
 
-  demand(Object.hasOwn(BUILDS, name), `'${requested}' is not node, bun or deno with a version, such as node@24`);
+  const [, name, version] = /^(\w+)@(\d+(?:\.\d+)*)$/.exec(requested) ?? [];
+  demand(Object.hasOwn(BUILDS, name), `'${requested}' is neither node, nor bun or deno with a version, such as bun@1`);
   const { source, binary, options } = BUILDS[name];
   // Each version has its own alias, so that one project can contain several versions of a runtime.
   const alias = `${name}-${version}`;

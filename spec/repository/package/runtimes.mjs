@@ -1,21 +1,19 @@
 /**
- * `npm run check:runtimes`: runs the contract on several runtimes, because the specs run only on the installed version
- * of Node. It installs the packed tarball, Bun and Deno into an empty project, and `nodeBinary.mjs` provides Node.js. The
- * oldest Node.js gets the oldest ioredis that the package allows, and the other runtimes get the newest.
+ * `npm run check:runtimes`: runs the contract on several runtimes, because the specs run only on Node.js. It installs
+ * the packed tarball, Bun and Deno into an empty project. Node.js gets the oldest ioredis that the package allows,
+ * because the specs cover the newest. The other runtimes get the newest.
  *
- * To choose the runtimes: `npm run check:runtimes -- node@22 node@26`.
+ * To choose the runtimes: `npm run check:runtimes -- node bun@1.3`.
  */
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { minVersion } from 'semver';
-import { NEWEST_NODE } from './nodeBinary.mjs';
 import { prepareRuntime } from './runtimeBuilds.mjs';
 import { check, inFolder, run } from './steps.mjs';
 import { install, pack, ROOT } from './tarball.mjs';
 
-const OLDEST = 'node@20.19';
-/** The oldest version of each runtime that the README names, and the newest. */
-const RUNTIMES = [OLDEST, `node@${NEWEST_NODE}`, 'bun@1.2', 'bun@1', 'deno@2.5', 'deno@2'];
+/** Of Bun and Deno, these are the oldest version that the README names, and the newest. */
+const RUNTIMES = ['node', 'bun@1.2', 'bun@1', 'deno@2.5', 'deno@2'];
 
 const PROGRAMS = ['contract.mjs', 'stuckService.mjs'];
 
@@ -28,7 +26,7 @@ async function checkRuntimes(folder) {
   const requested = process.argv.length > 2 ? process.argv.slice(2) : RUNTIMES;
   const [project, oldestProject] = ['newest', 'oldest'].map((name) => join(folder, name));
   const runtimes = await check(`there is a source for ${requested.join(', ')}`, () =>
-    requested.map((each) => prepareRuntime(each, folder, project)),
+    requested.map((each) => prepareRuntime(each, project)),
   );
   const tarball = await check('npm pack builds a tarball', () => pack(folder));
   await check('the tarball installs alongside the runtimes that come from npm', () =>
@@ -45,7 +43,7 @@ async function checkRuntimes(folder) {
   process.env.BUN_RUNTIME_TRANSPILER_CACHE_PATH = join(folder, 'bun');
   process.env.DENO_NO_UPDATE_CHECK = '1';
   for (const runtime of runtimes) {
-    const isOldest = runtime.requested === OLDEST;
+    const isOldest = runtime.requested === 'node';
     const title = `the contract holds on ${runtime.requested}${isOldest ? ` with ${ioredis}` : ''}`;
     console.log(await check(title, () => runContract(isOldest ? oldestProject : project, runtime)));
   }

@@ -15,14 +15,14 @@ import { createRequire } from 'node:module';
 import { context, metrics, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { InMemoryMetricExporter, MeterProvider, PeriodicExportingMetricReader } from '@opentelemetry/sdk-metrics';
-import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
+import { TracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace';
 import { RedisLock } from '${name}';
 import { instrumentLocks } from '${name}/opentelemetry';
 
 assert.equal(createRequire(import.meta.url)('${name}/opentelemetry').instrumentLocks, instrumentLocks);
 
 const [spans, measurements] = [new InMemorySpanExporter(), new InMemoryMetricExporter()];
-const tracing = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(spans)] });
+const tracing = new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter: spans })] });
 const metering = new MeterProvider({ readers: [new PeriodicExportingMetricReader({ exporter: measurements })] });
 context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
 trace.setGlobalTracerProvider(tracing);

@@ -1,5 +1,5 @@
 /** Random sequences of scripts, commands and faults. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { GUARD_FORMAT, GUARD_KEY, RESERVED_PREFIX } from '../../../lib/protocol/constants';
 import type { Operation, ReproducibleError, Word } from './Operation';
 import { lockCalls, type RandomCall, recoveryCalls, toOperation, uniqueQueueTtlMs } from './scriptCalls';

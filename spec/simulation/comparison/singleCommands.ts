@@ -1,5 +1,5 @@
 /** Generators of single Redis commands, including ones with invalid arguments. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { defineScript } from '../../../lib/protocol/Script';
 import type { Word } from './Operation';
 

@@ -3,7 +3,7 @@
  * application makes overlapping calls, or something happens to its lock. Locks expire and routines end between the
  * moments, so that no outcome depends on a millisecond.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ROUND_TRIP_MS } from './World';
 
 export const MOMENT_MS = 1_000;

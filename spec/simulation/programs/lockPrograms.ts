@@ -1,5 +1,5 @@
 /** Random programs for `RedisLock`, as data. `LockProgramRun` runs them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Most locks have this key, so that the calls of a program meet each other and the rival. */
 export const CONTENDED_KEY = 'a';

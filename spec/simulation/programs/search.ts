@@ -1,4 +1,5 @@
-import fc from 'fast-check';
+import type * as fc from 'fast-check';
+import { samplesOf, shrink } from '../sampling';
 
 export interface Search {
   readonly seed: number;
@@ -20,15 +21,27 @@ export function search<Program>(
   const rejections: string[] = [];
   const onRejection = (reason: unknown): void => void rejections.push(`no rejection is unhandled: ${String(reason)}`);
   process.on('unhandledRejection', onRejection);
-  const property = fc.property(programs, (program) => {
-    const violations = new Set([...findViolations(program), ...rejections.splice(0)]);
-    if (violations.size > 0) throw new Error(`Violated: ${[...violations].join('; ')}`);
-  });
-  const { failed, numRuns, errorInstance, counterexample } = fc.check(property, {
-    seed,
-    numRuns: count,
-    unbiased: true,
-  });
+  const violationsOf = (program: Program): readonly string[] => {
+    try {
+      return [...new Set([...findViolations(program), ...rejections.splice(0)])];
+    } catch (error) {
+      return [`the program can be run: ${String(error)}`];
+    }
+  };
+  let violations: readonly string[] = [];
+  const fails = (program: Program): boolean => {
+    const found = violationsOf(program);
+    if (found.length > 0) violations = found;
+    return found.length > 0;
+  };
+  let runs = 0;
+  const failing = samplesOf(programs, seed)
+    .take(count)
+    .find(({ value }) => {
+      runs += 1;
+      return fails(value);
+    });
+  const shortest = failing && JSON.stringify(shrink(programs, failing, fails));
   process.off('unhandledRejection', onRejection);
-  return { count: numRuns, failure: failed ? `${String(errorInstance)}\n${JSON.stringify(counterexample?.[0])}` : '' };
+  return { count: runs, failure: failing ? `Violated: ${violations.join('; ')}\n${shortest}` : '' };
 }

@@ -2,7 +2,7 @@
  * Schedules in which a lock has a backlog of calls that their signals cancel, often with a round in flight. A minority
  * of the masters is far away, so that it abstains too.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { LeaseRequest, Schedule, Step } from './Schedule';
 
 const CLIENTS = 3;

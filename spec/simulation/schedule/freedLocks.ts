@@ -2,7 +2,7 @@
  * Schedules in which the locks of programs on a single master end in many ways, some of them without their holders'
  * knowledge, while the holders check them. The master then restarts. `FreedLockRun` runs and judges each program.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Schedule, Step } from './Schedule';
 import { CLIENTS, client, nth, shortMs, step, stepsOf, type Weighted } from './steps';
 

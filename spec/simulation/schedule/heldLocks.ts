@@ -1,5 +1,5 @@
 /** Schedules in which other processes interfere with a held lock: waiters, an operator, or a process that shares it. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { LeaseRequest, Schedule, Step } from './Schedule';
 import { master, stepsAfter } from './steps';
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MAX_PERMITS_WITHOUT_HINTS } from '../../../lib/protocol/constants';
 import type { Schedule, Step } from './Schedule';
 import { client, CLIENTS, linkFaults, masterFaults, nth, processFaults, step, stepsOf, type Weighted } from './steps';

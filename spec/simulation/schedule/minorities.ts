@@ -2,7 +2,7 @@
  * Schedules in which a lock is busy while a minority of the masters is far away or down, so that no further vote decides
  * between the near ones. The calls wait for a long or a short time, or make a single attempt.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FAR_MINORITIES, LOCKS, OPENING_MS, type Wanted } from './deadlines';
 import type { Schedule, Step } from './Schedule';
 

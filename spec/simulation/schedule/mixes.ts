@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PLAIN, type Application } from './Application';
 import { clusterFaults, clusters } from './clusterSteps';
 import type { Schedule, Step } from './Schedule';

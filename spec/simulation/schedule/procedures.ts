@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Right } from '../server/Rights';
 import { GUARD_MS, type LeaseRequest, type Schedule, type Step } from './Schedule';
 import { master, step } from './steps';

@@ -1,4 +1,5 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
+import { samplesOf } from '../sampling';
 import { clusterFaults, clusters } from './clusterSteps';
 import { deadlines } from './deadlines';
 import { freedLocks } from './freedLocks';
@@ -134,13 +135,8 @@ export type Mix = keyof typeof MIXES;
 
 export const MIX_NAMES = Object.keys(MIXES) as readonly Mix[];
 
-/** Only the first sample of each seed is used, and fast-check's bias would make that one small. */
-export function schedulesOf(mix: Mix): fc.Arbitrary<Schedule> {
-  return fc.noBias(MIXES[mix]);
-}
+export const schedulesOf = (mix: Mix): fc.Arbitrary<Schedule> => MIXES[mix];
 
 export function randomSchedule(seed: number, mix: Mix): Schedule {
-  const [schedule] = fc.sample(schedulesOf(mix), { seed, numRuns: 1 });
-  if (schedule === undefined) throw new Error(`there is no schedule for the seed ${seed}`);
-  return schedule;
+  return samplesOf(schedulesOf(mix), seed).next().value.value;
 }

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { clusterFaults, clusters } from './clusterSteps';
 import { disturbances, move } from './movedNames';
 import type { Schedule } from './Schedule';

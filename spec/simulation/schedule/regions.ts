@@ -1,5 +1,5 @@
 /** Schedules in which the masters are at unequal distances, and all clients ask for the same lock at almost the same time. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { LeaseRequest, Regions, Schedule, Step } from './Schedule';
 
 /** Waiters block each other only if each master has several nearby, so this mix has more clients than the others. */

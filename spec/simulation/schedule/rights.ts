@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Right } from '../server/Rights';
 import { PLAIN, type Application } from './Application';
 import { visits } from './mixes';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { membershipExpiryMs } from '../../../lib/admission/membership';
 import { PLAIN } from './Application';
 import { GUARD_MS, type Schedule, type Step } from './Schedule';

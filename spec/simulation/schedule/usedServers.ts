@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { someDisturbances, timed } from './movedNames';
 import { GUARD_MS, type Schedule, type Step } from './Schedule';
 import { CLIENTS, master } from './steps';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { evaluateSections } from '../../../lib/cli/templateSections';
 import { useWording } from '../../support/wording';
 import { CACHE, LOCK, readFile, refusalOf } from './readFile';
@@ -143,7 +143,7 @@ describe('evaluateSections', () => {
     }),
   }));
 
-  it('keeps exactly the chosen text, and knows where each character came from', () => {
+  it('keeps exactly the chosen text, and knows where each character came from', async () => {
     const property = fc.property(samples, ([template, expected]) => {
       const { text, originOf } = evaluateSections(template, env, refuse);
       const origins = [...text].map((_, offset) => originOf(offset));
@@ -152,13 +152,13 @@ describe('evaluateSections', () => {
       expect(origins.map((origin) => template[origin]).join('')).to.equal(text);
       expect(origins).to.eql([...new Set(origins)].sort((left, right) => left - right));
     });
-    fc.assert(property, { seed: 1, numRuns: 500 });
+    await fc.assert(property, { seed: 1, numRuns: 500 });
   });
 
-  it('refuses a template with one tag of a pair too many', () => {
+  it('refuses a template with one tag of a pair too many', async () => {
     const property = fc.property(samples, fc.constantFrom('{{#if A}}', '{{/if}}'), samples, ([left], tag, [right]) => {
       expect(() => evaluateSections(left + tag + right, env, refuse)).to.throw(RangeError);
     });
-    fc.assert(property, { seed: 1 });
+    await fc.assert(property, { seed: 1 });
   });
 });

@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ConfigParams, RedisLock, isLockError } from '../../../lib';
 import { parseConfig } from '../../../lib/config/LockConfig';
 
@@ -8,7 +8,8 @@ import { parseConfig } from '../../../lib/config/LockConfig';
 function report<T>({ failed, seed, counterexamplePath, errorInstance }: fc.RunDetails<T>): void {
   if (failed) throw new Error(`seed ${seed}, path ${counterexamplePath}`, { cause: errorInstance });
 }
-const RUNS = { seed: 20261130, numRuns: 300, endOnFailure: true } as const;
+const reporter: fc.UniversalPlugin = () => ({ onAllRunsComplete: report });
+const RUNS = { seed: 20261130, numRuns: 300, endOnFailure: true, noDefaultPlugins: true, plugins: [reporter] } as const;
 const SECRET = 'hunter2';
 const DOCUMENTED = ['BAD_OPTION', 'BAD_CONNECTION'];
 
@@ -168,10 +169,10 @@ const structured: fc.Arbitrary<unknown> = fc
   }));
 
 describe('A configuration with any values', () => {
-  it('is accepted, or rejected with a documented code', () => {
-    fc.assert(
+  it('is accepted, or rejected with a documented code', async () => {
+    await fc.assert(
       fc.property(fc.oneof(any, structured), (given) => void printedOutput(expandTraps(given))),
-      { ...RUNS, reporter: report },
+      RUNS,
     );
   });
 
@@ -190,7 +191,7 @@ describe('A configuration with any values', () => {
     expect(message).to.include('__proto__ is not a known setting');
   });
 
-  it('never shows a password in an error or a warning', () => {
+  it('never shows a password in an error or a warning', async () => {
     const odd = fc.oneof(
       fc.string({ unit: 'binary', maxLength: 12 }),
       fc.constantFrom(...TEXTS, '@', ':', '/', '#', '?'),
@@ -211,14 +212,14 @@ describe('A configuration with any values', () => {
       (text) => ConfigParams.fromTuples('connection.password', text, 'connection.host', 'a', 'options.ttl', 'x'),
       (text) => ({ url: `unix://u:${text}@/a`, password: { toString: () => text } }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(secret, placement, any, fc.constantFrom(...NAMES), (text, embed, extraValue, name) => {
         const given = embed(text);
         expect(printedOutput(given)).not.to.include(SECRET);
         if (typeof given !== 'object' || given instanceof ConfigParams) return;
         expect(printedOutput({ ...withKeys([[name, expandTraps(extraValue)]]), ...given })).not.to.include(SECRET);
       }),
-      { ...RUNS, reporter: report },
+      RUNS,
     );
   });
 });

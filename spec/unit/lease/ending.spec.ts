@@ -63,7 +63,7 @@ describe('A lease on an in-memory master', () => {
   for (const [method, end] of Object.entries(endings)) {
     it(`is no longer renewed after ${method}, whatever the arguments are`, () =>
       fc.assert(
-        fc.asyncProperty(fc.array(fc.oneof(value, options, options), { maxLength: 3 }), (args) =>
+        fc.property(fc.array(fc.oneof(value, options, options), { maxLength: 3 }), (args) =>
           withLease(async (lease, lock, isFree) => {
             lease.signal.throwIfAborted();
             await settle(end(lease, lock, args)).catch((error: unknown) => {

@@ -65,7 +65,6 @@ describe('A signal that checks the clock when it is read', () => {
     expect(await abortReasonOf(signal)).to.have.property('message', 'expired');
   });
 
-  // Whether `AbortSignal.any` itself reads `aborted` depends on the version of Node.js.
   it('reports the expiry after it was combined while due, and then aborts the combined signal too', () => {
     const { signal, expire } = expiringSignal();
     expire();

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { withHeartbeat } from '../../../lib/admission/heartbeat';
 import { startIncarnation } from '../../../lib/admission/incarnationRules';
 import { createMembership } from '../../../lib/admission/membership';
@@ -51,8 +51,8 @@ const STATE_FIELDS = {
 const storedState = fc.record(STATE_FIELDS);
 
 describe('The guard state codec', () => {
-  it('writes back what it has read', () => {
-    fc.assert(
+  it('writes back what it has read', async () => {
+    await fc.assert(
       fc.property(storedState, (stored) => {
         const decoded = decodeGuardState(JSON.stringify(stored)) ?? expect.fail('the state was rejected');
         expect(JSON.parse(encodeGuardState(decoded))).to.deep.equal(stored);
@@ -61,20 +61,20 @@ describe('The guard state codec', () => {
     );
   });
 
-  it('returns null for text that is not a guard state', () => {
+  it('returns null for text that is not a guard state', async () => {
     for (const text of ['', 'null', '7', '[]', '{}', '"life"', '{"life":']) {
       expect(decodeGuardState(text), text).to.equal(null);
     }
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.json()), (text) => void expect(decodeGuardState(text)).to.equal(null)),
       RUNS,
     );
   });
 
-  it('returns null or a usable state if one field is damaged, so that the master can always be admitted again', () => {
+  it('returns null or a usable state if one field is damaged, so that the master can always be admitted again', async () => {
     const server = parseServerInfo('run_id:next\r\n', 1, 'laddr=a:1');
     const field = fc.constantFrom(...Object.keys(STATE_FIELDS));
-    fc.assert(
+    await fc.assert(
       fc.property(storedState, field, fc.jsonValue({ maxDepth: 1 }), (stored, name, value) => {
         const state = decodeGuardState(JSON.stringify({ ...stored, [name]: value }));
         if (state === null) return;

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { hostTimestamp } from '../../../lib/admission/hostClock';
 import type { RunScript } from '../../../lib/protocol/Script';
 import { type CopyClaim, decodeClaim } from '../../../lib/protocol/guardRecord';
@@ -37,8 +37,8 @@ describe('A copy claim', () => {
     expect(decodeClaim(String(args[2]))).to.deep.equal(CLAIM);
   });
 
-  it('is decoded as absent from any other text, so that a damaged claim cannot block a recovery', () => {
-    fc.assert(
+  it('is decoded as absent from any other text, so that a damaged claim cannot block a recovery', async () => {
+    await fc.assert(
       fc.property(fc.string({ maxLength: 80 }), (text) => void expect(decodeClaim(text)).to.equal(null)),
       RUNS,
     );

@@ -14,20 +14,13 @@ const DETERMINISTIC = ['--jitless', '--min-semi-space-size=16', '--max-semi-spac
 /** With a plain `Map` in place of one `ShortLivedMap`, a call leaves up to 1,800 bytes. */
 const MAX_BYTES = 100;
 
-/** These calls need an object that V8 promotes however briefly it is used. */
-const MAX_BYTES_BY_NAME: Readonly<Record<string, number>> = {
-  // On Node.js 20, each `AbortSignal` has hidden classes of its own.
-  'withLock that reads the signal of its lease': 1_500,
-  'using of the drop-in class': 2_000,
-};
-
 describe('A short lock leaves next to nothing in the old generation of the heap:', () => {
   for (const name of Object.keys(SHORT_LOCKS)) {
     it(name, async () => {
       const args = [...DETERMINISTIC, '--expose-gc', QUIET, bundle(join(__dirname, 'promotedBytesProcess.ts')), name];
       const { stdout } = await promisify(execFile)(process.execPath, args);
 
-      expect(JSON.parse(stdout)).to.be.at.most(MAX_BYTES_BY_NAME[name] ?? MAX_BYTES);
+      expect(JSON.parse(stdout)).to.be.at.most(MAX_BYTES);
     });
   }
 });

@@ -81,7 +81,7 @@ describe('A call costs no more after ten times as many calls, while one of three
     it(name, async () => {
       const ports = [proxy, ...masters.slice(1)].map(({ port }) => port);
       const args = [fault.timeoutMs ?? GENEROUS_TIMEOUTS.node_timeout, ...ports].map(String);
-      const execArgv = ['--jitless', '--no-expose-wasm', '--expose-gc', QUIET];
+      const execArgv = ['--jitless', '--expose-gc', QUIET];
       service = forkTypescript(join(__dirname, 'countingService.ts'), args, { execArgv });
       const healthy = await costOf(CALLS);
       await fault.begin(masters[0] as Master, proxy);

@@ -121,7 +121,6 @@ describe('ServerCloser', () => {
     await until(() => /first[^]*second/.test(received), 'both responses arrive');
   });
 
-  // Node.js 20 emits no `close` for a pipelined response whose client has gone.
   it('does not wait for the pipelined responses of a TLS connection that has closed', async () => {
     const secure = createHttpsServer({ key: certificate('server.key'), cert: certificate('server.crt') });
     const closer = await start(secure, (port) => connectTls({ host: HOST, port, rejectUnauthorized: false }));

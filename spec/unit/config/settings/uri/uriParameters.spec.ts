@@ -1,6 +1,6 @@
 import { inspect } from 'node:util';
 import { expect } from 'chai';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseConfig } from '../../../../../lib/config/LockConfig';
 import type { MasterEndpoint } from '../../../../../lib/config/MasterEndpoint';
 import { configErrorOf } from '../../../../support/configErrorOf';
@@ -82,7 +82,7 @@ describe('A list of URIs in one string', () => {
     const all = ['redis://a/1', 'valkey://:p@b?db=2', 'redis+sentinel://c,\nd/m/0', 'unix:///e?db=0'];
     const uris = fc.shuffledSubarray(all, { minLength: 1 });
     const separators = fc.constantFrom('\n', '\r\n', '\r', ' \n\t', ',\n', ',\n\n', '\n,');
-    const property = fc.asyncProperty(uris, separators, fc.constantFrom('', '\n\n'), async (list, separator, edge) => {
+    const property = fc.property(uris, separators, fc.constantFrom('', '\n\n'), async (list, separator, edge) => {
       expect(await endpointsOf(edge + list.join(separator) + edge)).to.deep.equal(await endpointsOf(list));
     });
     await fc.assert(property, { seed: 1 });
@@ -93,7 +93,7 @@ describe('A list of URIs in one string', () => {
       minLength: 1,
       maxLength: 5,
     });
-    const property = fc.asyncProperty(parts, (words) =>
+    const property = fc.property(parts, (words) =>
       endpointsOf(`redis://u:${words.join('')}@a`).then(
         (masters) => void expect(masters.map(({ address, db }) => [address, db])).to.deep.equal([['a:6379', 0]]),
         (error: unknown) => void expect(inspect(error)).to.include('BAD_CONNECTION').and.not.include('hunter2'),
