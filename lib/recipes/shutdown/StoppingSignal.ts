@@ -34,7 +34,11 @@ export class StoppingSignal {
   }
 }
 
-/** Whether `AbortSignal.any` has combined this signal with others. Only a symbol of Node.js shows that. */
+/**
+ * Whether `AbortSignal.any` has combined this signal with others. Only an internal property of Node.js shows that.
+ * Depending on the release, other signals either lack that property or have it without a value.
+ */
 function isSourceOfSignal(signal: AbortSignal): boolean {
-  return Object.getOwnPropertySymbols(signal).some(({ description }) => description === 'kDependantSignals');
+  const key = Object.getOwnPropertySymbols(signal).find(({ description }) => description === 'kDependantSignals');
+  return key !== undefined && Reflect.get(signal, key) !== undefined;
 }
