@@ -269,6 +269,7 @@ describe('Work that does not end by itself:', function () {
 
   itOfRow('An export', 'fails the process, but learns of that only from a pipeline', async (remedy) => {
     const start = build(`
+      import { Readable } from 'node:stream';
       import { pipeline } from 'node:stream/promises';
       const rows = ['first', 'second'];
       async function exportRows() {
