@@ -24,7 +24,9 @@ describeRow('A primary of a cluster fails over as planned', {
   moments: { 'as it begins': {}, 'at the promotion': {}, afterwards: {} },
   alsoWithAclFile: true,
   async setUp(site) {
-    const cluster = await startCluster(site, { replicas: 1 });
+    // Another primary may hear of the demotion before the promotion. With full coverage, it would reject all commands
+    // in between, and its vote would be missing together with that of the new primary.
+    const cluster = await startCluster(site, { replicas: 1, args: ['--cluster-require-full-coverage', 'no'] });
     const [primary = expect.fail('no node serves the voting slot')] = await ownersOf(cluster);
     const replica = await replicaOf(cluster, primary);
     await site.connect([clusterAt(cluster.nodes)]);
