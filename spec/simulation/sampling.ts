@@ -1,11 +1,11 @@
 /**
- * Draws and shrinks values without fast-check's runners, which are asynchronous. A simulation settles promises itself,
- * and cannot do so while it is running inside the callback of one.
+ * Draws and shrinks values without fast-check's runners, which are asynchronous. A simulation drains Node's microtask
+ * queue between its events, which has no effect if the simulation itself was started from a microtask.
  */
 import * as fc from 'fast-check';
 import { xorshift128plus } from 'pure-rand/generator/xorshift128plus';
 
-/** The endless series of values for a seed. They are unbiased, because the bias would make the first ones small. */
+/** The endless series of values for a seed. They lack fast-check's bias, which would make the first ones small. */
 export function* samplesOf<T>(arbitrary: fc.Arbitrary<T>, seed: number): Generator<fc.Value<T>, never> {
   const generator = xorshift128plus(seed);
   for (;;) {
