@@ -8,6 +8,7 @@ import type { AcquireRequest } from '../acquire/AcquireRequest';
 import type { ContextLike } from '../contract/Context';
 import { notOpenedError } from '../contract/errors';
 import type { Lease } from '../lease/Lease';
+import { throwIfStopped, waitUnlessStopped } from '../lease/stopSignals';
 import { type TracedWait, traceWait } from '../observe/telemetry';
 import { EXCLUSIVE } from '../protocol/lockKinds';
 import { checkSelfWait, isOnBehalfOfHolder, reenterEnclosing, type ReentryPolicy } from '../reentrancy/nestedCalls';
@@ -40,9 +41,7 @@ export function acquire(
 ): Lease | Promise<Lease> {
   request.signal?.throwIfAborted();
   return serve(lifecycle, reentryPolicy, request, (session) =>
-    checkSelfWait(session, request, reentryPolicy, () =>
-      new AcquireLoop(session, request, isOnBehalfOfHolder).acquire(),
-    ),
+    checkSelfWait(session, request, reentryPolicy, () => runLoop(session, request, (loop) => loop.acquire())),
   );
 }
 
@@ -60,8 +59,18 @@ export function tryAcquire(
     // Only an exclusive lock can be refused without asking the masters. A local reader or permit holder may leave room
     // for more.
     const isBusyLocally = request.kind === EXCLUSIVE && session.localQueues.isBusy(request.keys);
-    return isBusyLocally ? null : new AcquireLoop(session, request, isOnBehalfOfHolder).tryAcquire();
+    return isBusyLocally ? null : runLoop(session, request, (loop) => loop.tryAcquire());
   });
+}
+
+/** Runs the acquire loop, which a stop signal cancels in the same way as the call's own `signal`. */
+function runLoop<T>(session: Session, request: AcquireRequest, run: (loop: AcquireLoop) => Promise<T>): Promise<T> {
+  const { stopSignals } = request.leasePolicy;
+  if (stopSignals.length === 0) return run(new AcquireLoop(session, request, isOnBehalfOfHolder));
+  const batch = request.signal ?? stopSignals[0];
+  return waitUnlessStopped(request.context, request.signal, stopSignals, (signal) =>
+    run(new AcquireLoop(session, { ...request, signal, batch }, isOnBehalfOfHolder)),
+  );
 }
 
 /**
@@ -84,6 +93,7 @@ function serve<T>(
 
   const checkAndAsk = (): T | Promise<T> => {
     checkRequest(request, session.options);
+    throwIfStopped(request.context, request.leasePolicy.stopSignals);
     return ask(session);
   };
   const isDraining = lifecycle.session === null;

@@ -54,6 +54,16 @@ export interface TryLeaseOptions extends AdoptOptions {
    * keys are acquired as usual, even while `close({ drain })` is waiting for the enclosing lease.
    */
   readonly within?: Lease | null | undefined;
+  /**
+   * A signal, or a list of them, that stops the work, as at a shutdown. A call that has no lock yet throws `STOPPED`.
+   * Otherwise the lease's signal fires with the same reason, and the lock stays valid and renewed until it is released,
+   * so that the work can save its progress. If a callback that has read its signal then returns, `withLock` throws
+   * `STOPPED`, with the return value in `result`.
+   *
+   * Inside another lock, pass that lease's signal, so that the inner signal covers both locks. The option of a call
+   * replaces that of its mutex, so a clean-up can pass an empty list.
+   */
+  readonly stopOn?: CancelSignal | readonly CancelSignal[] | null | undefined;
 }
 
 /** A lease that was acquired with `{ fencing: true }`, and therefore has a fencing token. */

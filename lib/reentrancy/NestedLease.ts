@@ -13,7 +13,7 @@ import {
   type LeaseStatus,
   buildLeaseStatus,
 } from '../lease/leaseData';
-import { onLeaseEnd, abortOnRead, notifyLeaseEnd } from '../lease/leaseSignal';
+import { driveSignal, notifyLeaseEnd, onLeaseEnd } from '../lease/leaseSignal';
 
 /**
  * A view of the leases that it re-enters, its *parents*. There are several if the call's keys were acquired separately.
@@ -29,36 +29,53 @@ export class NestedLease implements Lease {
   readonly #roots: readonly Lease[];
   readonly #controller = new AbortController();
   /** Remove the listeners on the parents, which may outlive this lease by a long time. */
-  readonly #unsubscribers: readonly (() => void)[];
+  readonly #unsubscribers: ((() => void) | null)[];
+  /**
+   * Whether the caller had been told to stop before it made this call, which then is part of its clean-up. The signal
+   * fires here too, but a helper that saves the progress has to return its result.
+   */
+  readonly #isCleanUp: boolean;
   #outcome: ReleaseOutcome | null = null;
+  #error: Error | null = null;
+  #hasGivenSignal = false;
 
   constructor(
     context: ContextLike,
     readonly keys: readonly string[],
     readonly fencingToken: number | null,
     parents: readonly Lease[],
+    stopSignals: readonly AbortSignal[],
   ) {
     this.#context = context;
     this.#roots = [...new Set(parents.flatMap((parent) => (#roots in parent ? parent.#roots : [parent])))];
+    this.#isCleanUp = parents.some((parent) => parent.wasInterrupted || (#isCleanUp in parent && parent.#isCleanUp));
     this.#unsubscribers = parents.map((parent) => onLeaseEnd(parent, () => this.#lose(parents)));
-    abortOnRead(
-      this.signal,
-      () => this.#outcome === null && this.#remainingOfRoots() === 0,
-      () => notifyLeaseEnd(this.#lose(this.#roots)),
-    );
+    this.#unsubscribers.push(driveSignal(this.#controller, this, stopSignals));
     // An ordinary lease starts its expiry timer only when its signal is first used. This signal depends on the parents
-    // ending on time, so their timers are started now. `abortOnRead` above covers a blocked event loop, in which no
+    // ending on time, so their timers are started now. `driveSignal` above covers a blocked event loop, in which no
     // timer fires.
     this.watchExpiry();
   }
 
   get signal(): CancelSignal {
+    this.#hasGivenSignal = true;
     return this.#controller.signal;
+  }
+
+  get wasInterrupted(): boolean {
+    return this.#hasGivenSignal && !this.#isCleanUp && this.#controller.signal.aborted;
+  }
+
+  /** See `QuorumLease.aborted`. */
+  get aborted(): boolean {
+    return this.signal.aborted;
   }
 
   /** Why the lease has ended before its release, or null if it has not. */
   get error(): Error | null {
-    return (this.signal.reason as Error | undefined) ?? null;
+    const hasJustExpired = this.#error === null && this.#outcome === null && this.#remainingOfRoots() === 0;
+    if (hasJustExpired) notifyLeaseEnd(this.#lose(this.#roots));
+    return this.#error;
   }
 
   get wasLost(): boolean {
@@ -66,7 +83,7 @@ export class NestedLease implements Lease {
   }
 
   remaining(): number {
-    return this.#outcome !== null || this.signal.aborted ? 0 : this.#remainingOfRoots();
+    return this.#outcome !== null || this.wasLost ? 0 : this.#remainingOfRoots();
   }
 
   isValid(): boolean {
@@ -142,7 +159,7 @@ export class NestedLease implements Lease {
   }
 
   #requireHeld(): void {
-    this.signal.throwIfAborted();
+    if (this.error !== null) throw this.error;
     if (this.#outcome !== null) throw notHeldError(this.#context, this.keys);
   }
 
@@ -163,11 +180,12 @@ export class NestedLease implements Lease {
           `the enclosing call has ${parentError === undefined ? 'released' : 'lost'} it`,
         );
     this.#unsubscribe();
-    this.#controller.abort(parentError === undefined ? error : error.withCause(parentError));
+    this.#error ??= parentError === undefined ? error : error.withCause(parentError);
+    this.#controller.abort(this.#error);
     return this;
   }
 
   #unsubscribe(): void {
-    for (const unsubscribe of this.#unsubscribers) unsubscribe();
+    for (const unsubscribe of this.#unsubscribers) unsubscribe?.();
   }
 }

@@ -55,7 +55,7 @@ export const EXPORTS: Tasks = {
     'shutDownOnSignal',
     'ShutdownOptions',
   ],
-  'Handle errors': ['isLockError', 'ErrorCode', 'LockError'],
+  'Handle errors': ['isRefusal', 'isLockError', 'ErrorCode', 'LockError'],
   'Inspect and monitor': [
     'LockInfo',
     'LockHolder',

@@ -1,6 +1,7 @@
 /** Warns, once for each session and cause, of a TTL that is unsafe or probably a mistake. */
 import type { AcquireSession } from '../../acquire/AcquireSession';
 import type { ContextLike } from '../../contract/Context';
+import { quoteKeys } from '../../contract/printable';
 import { RUN_MARKER_SUFFIX } from '../../protocol/constants';
 
 type WarningSession = Pick<AcquireSession, 'options' | 'masterSet' | 'observer'>;
@@ -30,6 +31,21 @@ export function warnIfOutlastsGuard(
     'soon. Raise options.restart_guard to that time in every process. New locks then stop for that long after most ' +
     'masters restart';
   observer.warnOnce(message, 'long lock', context);
+}
+
+/**
+ * A caller who passes a `ttl` and a longer `maxHold` may expect a renewal. But a cooldown, or a holder that extends by
+ * hand and may hang, has the same options, and a renewal would keep its key until the `maxHold`.
+ */
+export function warnOfMaxHoldWithoutRenewal(
+  { observer }: WarningSession,
+  context: ContextLike,
+  keys: readonly string[],
+): void {
+  const message =
+    `The lock ${quoteKeys(keys)} ends at its ttl, because a longer maxHold does not renew it. Pass autoRenew: true ` +
+    'to this call of acquire() or tryAcquire(), or autoRenew: false if the lock is meant to expire';
+  observer.warnOnce(message, 'maxHold without renewal', context);
 }
 
 export function warnIfTtlTooShort(

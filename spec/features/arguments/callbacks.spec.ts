@@ -87,6 +87,18 @@ describe('The callback of', () => {
       });
     }
 
+    for (const [kind, callback] of Object.entries<unknown>({
+      'a generator': () => (function* () {})(),
+      'a promise of an async generator': async () => (async function* () {})(),
+    })) {
+      it(`${name} is refused if it returns ${kind}, and its lock is released`, async () => {
+        const { message } = await thrownBy(run('key', callback as Callback), ConfigException, 'BAD_OPTION');
+
+        expect(message).to.include('generator');
+        expect(await lock.list({ pattern: name === 'oncePer' ? 'key' : '*' })).to.eql([]);
+      });
+    }
+
     if (!isReentrant) continue;
     it(`${name} lets a lazy query that it returns re-enter the lock`, async () => {
       const { read } = lock.readWriteLock('key', REENTRANT);
@@ -98,6 +110,17 @@ describe('The callback of', () => {
       expect(heldCount).to.equal(1);
     });
   }
+
+  it('oncePer with retry does not count as a success if it returns a generator', async () => {
+    const run = (job: () => unknown): Promise<unknown> => oncePer(lock.mutex('key'), LONG, job, { retry: true });
+    await thrownBy(
+      run(() => (function* () {})()),
+      ConfigException,
+      'BAD_OPTION',
+    );
+
+    expect(await run(() => 'ran')).to.equal('ran');
+  });
 
   describe('a traced call', () => {
     useSdk();

@@ -31,6 +31,26 @@ describe('Warnings about a TTL', () => {
     expect(warnings[0]).to.match(/59999 ms .*options\.node_timeout \(30000 ms\)/);
   });
 
+  for (const method of ['acquire', 'tryAcquire'] as const) {
+    it(`are logged once if ${method} has a longer maxHold, and does not say whether to renew`, async () => {
+      const lock = await open({ ttl: 60_000 });
+      const [ttl, maxHold] = [60_000, 60_001];
+      await lock.mutex('callback', { ttl, maxHold }).withLock(() => {});
+      const clear = [
+        { ttl },
+        { maxHold },
+        { ttl, maxHold: ttl },
+        ...[true, false].map((autoRenew) => ({ ttl, maxHold, autoRenew })),
+      ];
+      for (const [index, options] of clear.entries()) await lock.mutex(`clear/${index}`)[method](options);
+      expect(warnings).to.eql([]);
+      for (const key of ['first', 'second']) await lock.mutex(key, { ttl })[method]({ maxHold });
+
+      expect(warnings).to.have.length(1);
+      expect(warnings[0]).to.match(/"first".*maxHold.*autoRenew: true.*autoRenew: false/);
+    });
+  }
+
   it('cover the default TTL and the TTL of an adopted lease', async () => {
     const lock = await open({ node_timeout: 30_000, ttl: 40_000 });
     await lock.acquire('123', 'key');

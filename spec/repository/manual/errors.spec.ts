@@ -37,6 +37,7 @@ describe('The table of error codes', () => {
       const waiting = lock.acquireLock(null, 'closed', LONG, LONG);
       await Promise.all([lock.close(null), waiting]);
     },
+    STOPPED: async () => (await opened()).mutex('key').acquire({ stopOn: AbortSignal.abort() }),
     BAD_KEY: async () => (await opened()).releaseLock(null, ''),
     BAD_TTL: async () => (await opened()).acquire(null, 'key', 9),
     BAD_TIMEOUT: async () => (await opened()).acquire(null, 'key', 10, -1),

@@ -5,8 +5,8 @@ import { LogLevel } from '../../../lib/contract/component';
 describe('ErrorCode', () => {
   it('has each code under its own name', () => {
     const codes =
-      'NO_CONNECTION BAD_OPTION BAD_CONNECTION DUPLICATE_MASTER NOT_A_MASTER NOT_OPENED CLOSED BAD_KEY BAD_TTL BAD_TIMEOUT ' +
-      'LOCK_TIMEOUT DEADLOCK NO_QUORUM LOCK_LOST NOT_HELD BAD_DESCRIPTOR REF_ERROR CANNOT_CREATE';
+      'NO_CONNECTION BAD_OPTION BAD_CONNECTION DUPLICATE_MASTER NOT_A_MASTER NOT_OPENED CLOSED STOPPED BAD_KEY BAD_TTL ' +
+      'BAD_TIMEOUT LOCK_TIMEOUT DEADLOCK NO_QUORUM LOCK_LOST NOT_HELD BAD_DESCRIPTOR REF_ERROR CANNOT_CREATE';
     expect(Object.entries(ErrorCode)).to.deep.equal(codes.split(' ').map((code) => [code, code]));
   });
 });

@@ -125,15 +125,15 @@ export const JOB_MUTANTS: readonly Mutant[] = [
   {
     bug: 'a job starts although its lease has expired while its run marker was written',
     file: 'lib/recipes/oncePer.ts',
-    text: 'if (lossBeforeStart !== null) {',
-    replacement: 'if (false) {',
+    text: 'if (lease.error !== null) throw lease.error;',
+    replacement: '',
     spec: 'spec/virtual/lease/expired-before-start.spec.ts',
     title: 'and leaves the period unused',
   },
   {
     bug: 'close frees the run marker of a shared job that is still working',
     file: 'lib/recipes/RunMarker.ts',
-    text: "if (!isLockError(lease.error, 'CLOSED')) ",
+    text: "if (isLockError(lease.error, 'LOCK_LOST')) ",
     replacement: '',
     spec: 'spec/virtual/recipes/RunMarker.spec.ts',
     title: 'keeps its run marker through close',
