@@ -1,6 +1,14 @@
-import { campaign, type CancelSignal, oncePer, type SingleFlight, singleFlight } from '../../lib';
+import {
+  campaign,
+  type CancelSignal,
+  isLockError,
+  isRefusal,
+  oncePer,
+  type SingleFlight,
+  singleFlight,
+} from '../../lib';
 import type { Checker } from './checker/Checker';
-import { type Client, NODE_TIMEOUT_MS, OPEN_MS } from './Client';
+import { type Client, NODE_TIMEOUT_MS, OPEN_MS, stopSignalAfter } from './Client';
 import type { Environment } from './environment/Environment';
 import {
   type Candidacy,
@@ -34,14 +42,29 @@ export class RecipeCalls {
     return [...this.#candidates].filter(({ client, isStopped }) => client.process.isAlive && !isStopped());
   }
 
-  runWithLock(client: Client, { ttlMs, timeoutMs, workMs }: CriticalSection): void {
+  runWithLock(client: Client, { ttlMs, timeoutMs, workMs, stopAfterMs }: CriticalSection): void {
+    const { exclusiveWork, violations } = this.checker;
     const key = client.fullKey(SECTION_KEY);
-    const mutex = client.lock.mutex(client.application.keyHead + SECTION_KEY, { ttl: ttlMs, timeout: timeoutMs });
-    const work = ({ signal }: { readonly signal: CancelSignal }): Promise<void> =>
-      sleep(workMs, signal).finally(this.checker.exclusiveWork.onStart({ client, key, signal, kind: 'two holders' }));
-    client.call({ name: `withLock ${key}`, maxMs: timeoutMs + workMs + overheadMs(client) }, () =>
-      mutex.withLock(work),
-    );
+    const stopOn = stopSignalAfter(stopAfterMs);
+    const options = { ttl: ttlMs, timeout: timeoutMs, stopOn };
+    const mutex = client.lock.mutex(client.application.keyHead + SECTION_KEY, options);
+    let hasStarted = false;
+    const work = async ({ signal }: { readonly signal: CancelSignal }): Promise<boolean> => {
+      hasStarted = true;
+      await sleep(workMs, signal).finally(exclusiveWork.onStart({ client, key, signal, kind: 'two holders' }));
+      return stopOn?.aborted === true;
+    };
+    const name = `withLock ${key}`;
+    client.call({ name, maxMs: timeoutMs + workMs + overheadMs(client) }, async () => {
+      try {
+        const wasStopped = await mutex.withLock(work);
+        if (wasStopped) violations.add('missed stop', `${client.name}: ${name} has succeeded after its stop`);
+      } catch (error) {
+        const isMisjudged = isRefusal(error) === hasStarted && !isLockError(error, 'LOCK_LOST');
+        if (isMisjudged) violations.add('false refusal', `${client.name}: ${name}: ${String(error)}`);
+        throw error;
+      }
+    });
   }
 
   runOncePer(client: Client, job: PeriodicJob): void {

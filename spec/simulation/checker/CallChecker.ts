@@ -85,6 +85,7 @@ const DOCUMENTED_CODES: readonly unknown[] = [
   'NOT_HELD',
   'NOT_OPENED',
   'NO_QUORUM',
+  'STOPPED',
 ];
 
 /** Without faults, a waiting client gets a free key within this time. */

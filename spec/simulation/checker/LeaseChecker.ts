@@ -18,6 +18,7 @@ import type { Violations } from './Violations';
  * - A quorum holds the lock of every valid lease, and a lease that has ended never becomes valid again.
  * - A grant becomes at most one lease, and none after its release has been sent.
  * - A holder is told promptly when its lease ends, and is not told so while a quorum still holds the lock.
+ * - A stopped call gets no lease, and the signal of a valid lease follows its `stopOn`.
  * - Nobody gets the key of a lease that `close` has left, until that lease would have expired.
  * - The result of a release matches what happened on the masters.
  * - The fencing tokens of a key increase.
@@ -56,6 +57,8 @@ export class LeaseChecker {
         this.violations.add('revived', `${describeLease(held)} is valid again`);
       }
       this.renewals.observe(held);
+      if (held.stopOn?.aborted === true && record.signalMs === null)
+        this.violations.add('missed stop', `${describeLease(held)} is valid after its stop, but has not signalled`);
       this.#checkQuorum(held, record);
       for (const key of held.keys) this.#checkExclusion(key, held, holders);
       if (typeof held.lockKind === 'number') permits.push(held);

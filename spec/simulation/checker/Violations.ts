@@ -34,6 +34,10 @@ export type ViolationKind =
   | 'false deletion'
   /** The signal of an ended lease did not fire in time. */
   | 'silent loss'
+  /** A call got its lock, began its work or succeeded despite its `stopOn`, or its lease's signal did not follow. */
+  | 'missed stop'
+  /** `isRefusal` has misjudged whether the callback of a call had started. */
+  | 'false refusal'
   /** The outcome of a release is wrong. */
   | 'false release'
   /** A fencing token is not higher than the previous one. */

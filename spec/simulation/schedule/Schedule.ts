@@ -91,6 +91,8 @@ export interface LeaseRequest {
   readonly timeoutMs: number;
   /** When the call's signal fires, if it is used as a deadline. */
   readonly cancelAfterMs?: number;
+  /** When the call's `stopOn` fires, if it has one. The holder then keeps its lease as if nothing had happened. */
+  readonly stopAfterMs?: number | null;
   readonly isRenewed: boolean;
   readonly isFenced: boolean;
   /** Default `exclusive`. */
@@ -115,6 +117,8 @@ export interface CriticalSection {
   readonly timeoutMs: number;
   /** How long the callback works, unless its signal fires. */
   readonly workMs: number;
+  /** When the call's `stopOn` fires, if it has one. */
+  readonly stopAfterMs?: number | null;
 }
 
 /** Calls with the same `periodMs` and `isRetried` belong to the same job. */

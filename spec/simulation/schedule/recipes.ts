@@ -13,6 +13,7 @@ import {
   processFaults,
   shortMs,
   step,
+  stopAfterMs,
   stepsOf,
   type Weighted,
 } from './steps';
@@ -45,6 +46,7 @@ const withLock = step('with-lock', {
   ttlMs: fc.constantFrom(400, 1000, 3000),
   timeoutMs: fc.constantFrom(0, 300, 3000),
   workMs: fc.constantFrom(1, 50, 600, 4000),
+  stopAfterMs,
 });
 
 const flight = fc

@@ -20,6 +20,8 @@ const keys = fc.oneof(
 export const shortMs = fc.constantFrom(1, 5, 20, 50, 150, 300, 600);
 const longMs = fc.constantFrom(50, 300, 600, 1500, 4000);
 export const ttlMs = fc.constantFrom(100, 400, 1100, 3000, 30_000);
+/** A stop can come before the first attempt has ended, during the wait, or under the lock. Most calls have none. */
+export const stopAfterMs = fc.oneof({ weight: 3, arbitrary: fc.constant(null) }, { weight: 1, arbitrary: shortMs });
 const jumpMs = fc.constantFrom(-3_600_000, -2000, -300, 300, 2000, 3_600_000);
 
 export function step<Kind extends string, Parts extends object>(
@@ -37,6 +39,7 @@ const acquire = step('acquire', {
   isRenewed: fc.boolean(),
   isFenced: fc.boolean(),
   heldMs: fc.oneof(fc.constant(null), shortMs),
+  stopAfterMs,
 });
 
 /** Readers and writers of one key, and a semaphore with two permits. */
@@ -56,6 +59,7 @@ export const sharingActions = [
       isRenewed: fc.boolean(),
       isFenced: fc.boolean(),
       heldMs: fc.oneof(fc.constant(null), shortMs),
+      stopAfterMs,
     }),
   })),
   { weight: 5, arbitrary: step('release', { nth }) },
