@@ -1,61 +1,67 @@
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { campaign, isLockError, oncePer, RedisLock, shutDownOnSignal } from 'pip-services4-redlock-node';
+import { campaign, isRefusal, oncePer, RedisLock, shutDownOnSignal } from 'pip-services4-redlock-node';
 
-const lock = new RedisLock(JSON.parse(readFileSync('locks.json', 'utf8')));
+const lock = new RedisLock({ ...JSON.parse(readFileSync('locks.json', 'utf8')), logger: console });
 const server = createServer(handle).listen(process.env.PORT ?? 8080);
 const stopping = shutDownOnSignal(lock, { stop: [server], deadline: 25_000 });
 
 const HOUR = 3_600_000;
-const SHORT = { timeout: 5_000, maxHold: 15_000 }; // their sum stays below the deadline
-const LONG = { timeout: 5_000, maxHold: HOUR, signal: stopping }; // this signal cancels only the wait
+const SHORT = { timeout: 5_000, maxHold: 15_000 }; // finishes before the deadline of a shutdown
+const LONG = { timeout: 5_000, maxHold: HOUR, stopOn: stopping }; // is told to stop at a shutdown
 
-// Replace this with your own work, which must stop when the signal aborts.
+// Replace these with your own work, which must stop when the signal aborts.
 const work = (name, signal) => sleep(100, null, { signal }).then(() => console.log('done', name));
+const saveProgress = async () => console.log('saved progress');
 
 async function handle({ url }, response) {
-  let hasStarted = false; // a lock inside the work throws the same codes
-  const start = ({ signal }) => {
-    hasStarted = true;
-    return work(url, signal);
-  };
+  const run = ({ signal }) => work(url, signal);
   try {
-    if (/^\/orders\/\d+$/.test(url)) await lock.mutex(url.slice(1), SHORT).withLock(start);
-    else if (url === '/partner') await lock.semaphore('partner', 3, SHORT).withLock(start);
-    else if (url === '/import') await runImport(start);
+    if (/^\/orders\/\d+$/.test(url)) await lock.mutex(url.slice(1), SHORT).withLock(run);
+    else if (url === '/partner') await lock.semaphore('partner', 3, SHORT).withLock(run);
+    else if (url === '/import') await lock.mutex('import', LONG).withLock(runImport);
+    else if (/^\/videos\/\d+$/.test(url)) await withMutexAndPermit(url.slice(1), run);
     else response.statusCode = 404;
   } catch (error) {
-    const isRefused = !hasStarted && isLockError(error, 'LOCK_TIMEOUT', 'NO_QUORUM');
-    if (!isRefused) console.error(error);
-    response.statusCode = isRefused ? 503 : 500;
+    if (!isRefusal(error)) console.error(error);
+    response.statusCode = isRefusal(error) ? 503 : 500;
   }
   response.end();
 }
 
-async function runImport(start) {
-  const lease = await lock.mutex('import', LONG).acquire(); // renewed, unless the options name a ttl
+async function runImport(lease) {
   try {
-    await start({ signal: AbortSignal.any([lease.signal, stopping]) }); // long work also stops at a shutdown
-    lease.signal.throwIfAborted(); // release does not throw for a lost lock
+    await work('/import', lease.signal);
   } finally {
-    await lease.release();
+    if (lease.isValid()) await saveProgress(); // after a loss, this could overwrite the next holder's progress
   }
+}
+
+// Inside a withLock callback, a busy semaphore would not count as a refusal, because that callback has begun.
+async function withMutexAndPermit(key, run) {
+  await using outer = await lock.mutex(key, LONG).acquire();
+  // The permit's signal then covers both locks and the shutdown. Without this await, the mutex would end too early.
+  return await lock.semaphore('transcoders', 2, { ...LONG, stopOn: outer.signal }).withLock(run);
 }
 
 function scheduleReport() {
   const delay = 24 * HOUR - ((Date.now() - 3 * HOUR) % (24 * HOUR)); // until 03:00 UTC
-  const report = ({ signal }) => work('report', AbortSignal.any([signal, stopping]));
+  const report = ({ signal }) => work('report', signal);
   setTimeout(() => {
-    oncePer(lock.mutex('report', LONG), 12 * HOUR, report).catch(console.error); // half of the 24 h between runs
+    oncePer(lock.mutex('report', { maxHold: HOUR }), 12 * HOUR, report).catch(console.error); // half of the 24 h
     scheduleReport();
   }, delay);
 }
 
 async function lead({ signal }) {
   while (!signal.aborted) {
-    await work('round', signal).catch((error) => signal.aborted || console.error(error)); // or the campaign would end
-    await sleep(1_000, null, { signal });
+    try {
+      await work('round', signal);
+    } catch (error) {
+      if (!signal.aborted) console.error(error); // an error that left this function would end the campaign
+    }
+    await sleep(1_000, null, { signal }); // the campaign ignores the error that this throws at an abort
   }
 }
 

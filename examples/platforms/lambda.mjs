@@ -14,7 +14,7 @@
  * - Use an `async` handler. With a callback, Lambda by default waits for an empty event loop, which the open connection prevents.
  * - Each concurrent instance of the function has its own connections, so `maxclients` must allow for your peak concurrency.
  */
-import { isLockError, RedisLock } from 'pip-services4-redlock-node';
+import { isRefusal, RedisLock } from 'pip-services4-redlock-node';
 
 const lock = new RedisLock(process.env.REDIS_URL ?? 'redis://127.0.0.1:6381');
 
@@ -24,18 +24,11 @@ const charge = async (orderId) => `charged ${orderId}`;
 export async function handler({ orderId }, context) {
   const maxHold = context.getRemainingTimeInMillis();
   const mutex = lock.mutex(`orders/${orderId}`, { ttl: 10_000, timeout: 2_000, maxHold });
-  let hasStarted = false;
   try {
-    const body = await mutex.withLock(() => {
-      hasStarted = true;
-      return charge(orderId);
-    });
-    return { statusCode: 200, body };
+    return { statusCode: 200, body: await mutex.withLock(() => charge(orderId)) };
   } catch (error) {
-    // A lock inside the work throws the same codes. After a 409 or 503, the client would retry and be charged twice.
-    if (hasStarted) throw error;
-    if (isLockError(error, 'LOCK_TIMEOUT')) return { statusCode: 409 };
-    if (isLockError(error, 'NO_QUORUM')) return { statusCode: 503 };
+    if (isRefusal(error, 'LOCK_TIMEOUT')) return { statusCode: 409 };
+    if (isRefusal(error)) return { statusCode: 503 };
     throw error;
   }
 }

@@ -7,7 +7,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { isLockError, RedisLock, singleFlight } from 'pip-services4-redlock-node';
+import { isRefusal, RedisLock, singleFlight } from 'pip-services4-redlock-node';
 
 let queries = 0;
 
@@ -41,7 +41,7 @@ function cacheOf(redis: Redis): (id: string) => Promise<string> {
     try {
       return await flight(key, { get, compute });
     } catch (error) {
-      if (isLockError(error, 'NO_QUORUM', 'LOCK_TIMEOUT')) return await loadOncePerProcess(id);
+      if (isRefusal(error, 'NO_QUORUM', 'LOCK_TIMEOUT')) return await loadOncePerProcess(id);
       throw error;
     }
   };

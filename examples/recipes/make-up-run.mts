@@ -30,16 +30,17 @@ async function runIfDue({ signal }: Lease): Promise<void> {
   const { rowCount } = await db.query('SELECT 1 FROM report_runs WHERE due_date = $1', [dueDate]);
   if (rowCount !== 0) return;
   signal.throwIfAborted();
-  await report(dueDate, AbortSignal.any([signal, givingUp.signal]));
+  await report(dueDate, signal);
   await db.query('INSERT INTO report_runs VALUES ($1)', [dueDate]);
 }
 
 // A long run is aborted before the deadline, so that it releases its lock, and another host can make it up at once.
 const stopping = shutDownOnSignal(lock, { stop: [() => setTimeout(() => givingUp.abort(), 5_000)], deadline: 8_000 });
+const mutex = lock.mutex('nightly-report', { timeout: Infinity, signal: stopping, stopOn: givingUp.signal });
 
 while (!stopping.aborted) {
   try {
-    await lock.mutex('nightly-report', { timeout: Infinity, signal: stopping }).withLock(runIfDue);
+    await mutex.withLock(runIfDue);
   } catch (error) {
     if (error !== stopping.reason) console.error(error);
   }

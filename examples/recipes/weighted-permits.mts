@@ -16,10 +16,14 @@ const turn = lock.mutex('cores/turn', { timeout: 30_000 });
 async function withCores<T>(weight: number, job: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const permits: Lease[] = [];
   try {
-    await turn.withLock(async () => {
-      while (permits.length < weight) permits.push(await cores.acquire());
+    const signal = await turn.withLock(async () => {
+      while (permits.length < weight - 1) permits.push(await cores.acquire());
+      // The signal of the last permit follows those of the others.
+      const last = await cores.acquire({ stopOn: permits.map((permit) => permit.signal) });
+      permits.push(last);
+      return last.signal;
     });
-    return await job(AbortSignal.any(permits.map(({ signal }) => signal)));
+    return await job(signal);
   } finally {
     await Promise.all(permits.map((permit) => permit.release()));
   }

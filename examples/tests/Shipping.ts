@@ -1,5 +1,5 @@
 /** The code under test in jest.test.ts and vitest.test.ts. */
-import { isLockError, type RedisLock } from 'pip-services4-redlock-node';
+import { isRefusal, type RedisLock } from 'pip-services4-redlock-node';
 
 export interface Carrier {
   pickUp(order: string): Promise<void>;
@@ -14,17 +14,11 @@ export class Shipping {
 
   /** @returns true if the order was shipped, or false if another host is still shipping it */
   async ship(order: string): Promise<boolean> {
-    let hasStarted = false;
-    const pickUp = (): Promise<void> => {
-      hasStarted = true;
-      return this.carrier.pickUp(order);
-    };
     try {
-      await this.lock.mutex(`orders/${order}`).withLock(pickUp, { timeout: 5_000 });
+      await this.lock.mutex(`orders/${order}`).withLock(() => this.carrier.pickUp(order), { timeout: 5_000 });
       return true;
     } catch (error) {
-      // The timeout of a lock inside `pickUp` would not mean that another host is shipping the order.
-      if (!hasStarted && isLockError(error, 'LOCK_TIMEOUT')) return false;
+      if (isRefusal(error, 'LOCK_TIMEOUT')) return false;
       throw error;
     }
   }

@@ -137,6 +137,23 @@ describe('The page for one server', function () {
       expect(await Promise.all(held.map(({ status }) => status))).to.deep.equal([200, 200, 200]);
     });
 
+    it('responds with 503 while a video waits for a permit, and keeps each video on one host', async () => {
+      const host = await startHost({ HOLD: '/videos/1,/videos/2' });
+      const held = [await hold(host, '/videos/1'), await hold(host, '/videos/2')];
+
+      expect(await Promise.all(['/videos/1', '/videos/3'].map(host.request))).to.deep.equal([503, 503]);
+      finishWork(host);
+      expect(await Promise.all(held.map(({ status }) => status))).to.deep.equal([200, 200]);
+    });
+
+    it('stops a video when its mutex is lost, although it still has its permit', async () => {
+      const host = await startHost({ HOLD: '/videos/1' });
+      const { status } = await hold(host, '/videos/1');
+      await server.command('DEL', 'locks:videos/1');
+
+      expect(await status).to.equal(500);
+    });
+
     it('responds with 503 in an outage, and resumes afterwards', async () => {
       const { request } = await startHost();
       await server.kill();
@@ -172,6 +189,7 @@ describe('The page for one server', function () {
       await server.command('DEL', 'locks:import');
       expect(await status).to.equal(500);
       await host.service.printed('LOCK_LOST');
+      expect(host.service.count('saved progress')).to.equal(0);
     });
 
     it('schedules the next report for 03:00 UTC, and runs it on one host', async () => {
@@ -209,16 +227,27 @@ describe('The page for one server', function () {
       await until(() => follower.service.count('began round') > 0, 'the follower leads before the lock would expire');
     });
 
-    it('finishes its requests at SIGTERM, stops its long work, and leaves only the run marker', async () => {
-      const host = await startHost({ HOLD: '/orders/17,/import,report,round' });
+    it('responds with 503 to an import that is still waiting at SIGTERM', async () => {
+      const [holder, host] = [await startHost({ HOLD: '/import' }), await startHost()];
+      await hold(holder, '/import');
+      const status = host.request('/import');
+      await until(async () => (await storedKeys()).some((key) => /waiting.*import/.test(key)), 'the import waits');
+
+      expect([await stop(host), await status, host.service.count('began /import')]).to.deep.equal([0, 503, 0]);
+    });
+
+    it('finishes its requests and report at SIGTERM, stops its long work, and leaves only the run marker', async () => {
+      const host = await startHost({ HOLD: '/orders/17,/import,/videos/1,report,round' });
       const [order, longWork] = [await hold(host, '/orders/17'), await hold(host, '/import')];
+      const video = await hold(host, '/videos/1');
       await fireTimer(host);
       for (const name of ['report', 'round']) await host.service.printed(`began ${name}`);
       const exitCode = stop(host);
 
-      expect(await longWork.status).to.equal(500);
-      await until(async () => !(await storedKeys()).includes('locks:report'), 'the report has stopped');
+      expect([await longWork.status, await video.status]).to.deep.equal([500, 500]);
+      await host.service.printed('saved progress');
       finishWork(host);
+      await host.service.printed('done report');
       expect([await order.status, await exitCode, await storedKeys()]).to.deep.equal([200, 0, [MARKER]]);
     });
   });
