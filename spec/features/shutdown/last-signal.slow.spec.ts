@@ -75,6 +75,16 @@ describe('A shutdown that gives up', function () {
     });
   }
 
+  it('names the shutdown in the reason of a lease and of a nested one', async () => {
+    const service = await start(`
+      const within = await lock.mutex('stock').acquire();
+      for (const { signal } of [within, await lock.mutex('stock').acquire({ within })])
+        signal.addEventListener('abort', () => console.log(signal.reason.message));`);
+
+    expect(await service.ended(), service.output).to.equal(1);
+    expect(service.output.match(/"stock" has to stop.* shutdown .* deadline/g), service.output).to.have.lengthOf(2);
+  });
+
   it('aborts the signals of every instance, of a nested lease and of a flight', async () => {
     const service = await start(`
       import { singleFlight } from 'pip-services4-redlock-node';
