@@ -19,11 +19,14 @@ const REDLOCK_REMEDY =
 export interface ShutdownOptions {
   /**
    * Whatever brings new work. All entries begin together. A server of `node:http` or `node:https` stops listening and
-   * finishes its responses, so pass it before it gets requests. A function is called and awaited. A service that has
-   * nothing to stop passes an empty array, so that it exits with 0.
+   * finishes its responses, so pass it before it gets requests. A function is called and awaited. Any entry makes the
+   * exit code 0, so a script that can be stopped halfway passes none.
    */
   readonly stop?: readonly ({ closeAllConnections(): void } | (() => unknown))[] | null | undefined;
-  /** Closes what the holders need, such as a database pool. It is called and awaited after the lock has closed. */
+  /**
+   * Closes what the holders need, such as a database pool. It is called and awaited after the shutdown has closed the
+   * lock, so it does not run in a program that ends without a signal.
+   */
   readonly cleanUp?: (() => unknown) | null | undefined;
   /** When the process exits with code 1 and releases nothing, in ms after the signal. The default is 25,000. */
   readonly deadline?: number | null | undefined;
@@ -46,10 +49,9 @@ export interface ShutdownOptions {
  * passed, and exits with 1. Only their synchronous listeners still run. These can neither release those leases nor
  * change the exit code, but one that calls `process.exit` keeps the remaining listeners from running.
  *
- * A script that has not closed each of its locks, even an unused one, counts as cut off. It exits with 143, or with 130
- * after SIGINT, unless it has set `process.exitCode`. A lock that has no connections yet does not count, so configure
- * it before you pass it. Every program counts as a script unless it passes `stop`, runs a `campaign`, uses the returned
- * signal, or is part of a `node:cluster`.
+ * If nothing fails, a program with an entry in `stop` exits with 0, and any other with 143, or with 130 after SIGINT.
+ * `process.exitCode` takes precedence. So a service that has nothing to stop sets it to 0 at its start, and a script
+ * sets `process.exitCode ??= 0` directly after its last step.
  *
  * During the shutdown, a child process can keep writing to a stdout that it has inherited. That does not hold for a
  * pipe on stderr, as after `2>&1`: Node.js makes it non-blocking at the first message or closed socket, and the child
@@ -75,7 +77,6 @@ export function shutDownOnSignal(lock: Lock, options: ShutdownOptions | null = n
   const shutdown = sharedValue('shutdown', () => new Shutdown());
   shutdown.addLock(lock);
   if (isPresent(deadline)) shutdown.setDeadline(roundWait(deadline));
-  if (isPresent(stop)) shutdown.declareService();
   if (isPresent(cleanUp)) shutdown.addCleanUp(cleanUp);
   for (const [index, entry] of (stop ?? []).entries()) {
     if (typeof entry === 'function') shutdown.addStop(`stop[${index}]`, entry);

@@ -1,4 +1,5 @@
 /** The order of a shutdown, its signals and its deadline. */
+import { setMaxListeners } from 'node:events';
 import type { Server } from 'node:http';
 import { isMainThread } from 'node:worker_threads';
 import { abortLeasesForExit } from '../../api/addOns';
@@ -6,18 +7,11 @@ import type { Lock } from '../../api/Lock';
 import { InFlight } from '../../runtime/InFlight';
 import { settlesWithin } from '../../runtime/sleep';
 import { MAX_TIMER_MS, stallSafeTimer } from '../../runtime/Timer';
-import {
-  areInUse,
-  describeLocksInUse,
-  hasWaitingCalls,
-  waitUntilUnused,
-  watchNewOpenings,
-  watchOpenLocks,
-} from './locksInUse';
+import { areInUse, describeLocksInUse, hasWaitingCalls, waitUntilUnused, watchNewOpenings } from './locksInUse';
 import { flushOutput, tolerateMissingReaders } from './output';
 import { ServerCloser } from './ServerCloser';
-import { isInCluster, stopClusterWorkers } from './stopClusterWorkers';
-import { StoppingSignal } from './StoppingSignal';
+import { stopClusterWorkers } from './stopClusterWorkers';
+import { stoppingController } from './stoppingController';
 import { watchCallbacks } from './watchCallbacks';
 
 /** Kubernetes and ECS kill a process 30 s after SIGTERM. */
@@ -37,13 +31,14 @@ interface Step {
 
 export class Shutdown {
   #deadlineMs = DEFAULT_DEADLINE_MS;
-  #isDeclaredService = false;
+  /** Whether any call has passed an entry in `stop`. */
+  #hasStopEntry = false;
   #state: 'serving' | 'stopping' | 'interruptible' = 'serving';
   /** The deadline on the monotonic clock. */
   #endMs = Infinity;
   /** How many callbacks of `withLock` and `using` are running under any lock. It is set at the signal. */
   #countCallbacks = (): number => 0;
-  readonly #stopping = new StoppingSignal();
+  readonly #stopping = stoppingController();
   readonly #locks = new Set<Lock>();
   readonly #stops: Step[] = [{ name: 'the workers of the cluster', run: stopClusterWorkers }];
   readonly #servers: { readonly name: string; readonly closer: ServerCloser }[] = [];
@@ -54,6 +49,8 @@ export class Shutdown {
   constructor() {
     if (!isMainThread)
       process.emitWarning('shutDownOnSignal() has no effect in a worker thread, which gets no signals');
+    // Each open stream of the application may listen to the signal, which is no leak.
+    setMaxListeners(Infinity, this.#stopping.signal);
     process.on('SIGTERM', () => this.#begin('SIGTERM'));
     process.on('SIGINT', () =>
       this.#state === 'interruptible' ? this.#giveUp('was interrupted') : this.#begin('SIGINT'),
@@ -65,17 +62,13 @@ export class Shutdown {
     this.#deadlineMs = ms;
   }
 
-  /** Call this if the program has passed `stop`, even an empty one. */
-  declareService(): void {
-    this.#isDeclaredService = true;
-  }
-
   addLock(lock: Lock): void {
     this.#locks.add(lock);
   }
 
   /** A signal can arrive while the service is still starting, so an entry that comes too late begins at once. */
   addStop(name: string, run: () => unknown): void {
+    this.#hasStopEntry = true;
     if (this.#state === 'serving') this.#stops.push({ name, run });
     else this.#start({ name, run });
   }
@@ -105,26 +98,22 @@ export class Shutdown {
     tolerateMissingReaders();
     this.#countCallbacks = watchCallbacks();
     let hasHadWork = this.#hasWork();
-    const wasInCluster = isInCluster();
-    this.#stopping.fire();
+    this.#stopping.abort();
     await this.#runTogether(this.#stops);
     hasHadWork ||= this.#hasWork();
     await this.#finishWork(hasHadWork);
     const hasLateWork = areInUse(this.#locks);
-    const isAnyLeftOpen = watchOpenLocks(this.#locks);
     await this.#runTogether([...this.#locks].map((lock) => ({ name: 'the drain', run: () => drain(lock) })));
     await this.#disconnect(hasLateWork);
-    const wasLeftOpen = isAnyLeftOpen();
     for (let step = this.#cleanUps.shift(); step !== undefined; step = this.#cleanUps.shift())
       await this.#runTogether([step]);
     // All work has finished, so a reader that is still behind at the deadline does not make the shutdown a failure.
     clearTimeout(deadline);
     await this.#runTogether([{ name: 'the reader of the output', run: () => flushOutput(this.#remainingMs()) }]);
     reportUnfinishedCallbacks(this.#countCallbacks());
-    // A script that has finished has closed its lock. Any other is cut off here, and with the code 0, its scheduler
-    // would take the work for done. A service keeps its lock open, and stopping is its normal end.
-    const isService = this.#isDeclaredService || this.#stopping.isUsed || wasInCluster;
-    if (wasLeftOpen && !isService) process.exitCode ??= interruptedCode;
+    // A program with an entry in `stop` has said how its work ends. Any other may be a script that is cut off here, and
+    // with the code 0, its scheduler would take the work for done.
+    if (!this.#hasStopEntry) process.exitCode ??= interruptedCode;
     // PM2's agent, or any connection that the application has left open, would keep the process alive.
     process.exit();
   }

@@ -1,5 +1,5 @@
 /** Tells a shutdown which locks the process still holds or awaits. */
-import { closeCountOf, hasBeenUsed, isLeftOpen, isOpening, statusOf, waitForCalls } from '../../api/addOns';
+import { isOpening, statusOf, waitForCalls } from '../../api/addOns';
 import type { Lock } from '../../api/Lock';
 import { quoteKeys } from '../../contract/printable';
 import { nextTurn } from '../../runtime/nextTurn';
@@ -43,22 +43,6 @@ export function watchNewOpenings(locks: ReadonlySet<Lock>): () => boolean {
 
 export function areInUse(locks: ReadonlySet<Lock>): boolean {
   return [...locks].map(statusOf).some(({ held, waiters }) => held + waiters > 0);
-}
-
-/**
- * Returns a function that tells whether the program has left a lock open. Call this just before the shutdown closes
- * each lock once. A script whose last holder outlasts that moment makes a further call when it has finished. On a lock
- * without a holder, such a call only follows the error with which the shutdown has ended the script's wait. But
- * nothing has waited for an unused lock, so the script closes that when the holder of another has finished.
- */
-export function watchOpenLocks(locks: ReadonlySet<Lock>): () => boolean {
-  const hasHolder = (lock: Lock): boolean => statusOf(lock).held > 0;
-  const checks = [...locks].filter(isLeftOpen).map((lock) => {
-    const isAtWork = hasBeenUsed(lock) ? hasHolder(lock) : [...locks].some(hasHolder);
-    const countAfterDrain = closeCountOf(lock) + 1;
-    return (): boolean => !isAtWork || closeCountOf(lock) <= countAfterDrain;
-  });
-  return () => checks.some((isOpen) => isOpen());
 }
 
 export function hasWaitingCalls(locks: ReadonlySet<Lock>): boolean {

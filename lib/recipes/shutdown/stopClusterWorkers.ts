@@ -6,11 +6,6 @@ const loadCluster = (): Cluster | undefined => process.getBuiltinModule?.('node:
 const clusterWorkers = (): readonly Worker[] =>
   Object.values(loadCluster()?.workers ?? {}).filter((worker) => worker !== undefined);
 
-/** Whether this process is a worker of `node:cluster`, or has any. */
-export function isInCluster(): boolean {
-  return loadCluster()?.isWorker === true || clusterWorkers().length > 0;
-}
-
 /**
  * Passes the signal on to the workers of `node:cluster`, if this process has any, and waits for them. A platform
  * signals only the primary, and workers exit as soon as their primary does.

@@ -41,6 +41,7 @@ const NOT_RUN: ReadonlyMap<string, string> = new Map([
   ['class MyProcess extends ProcessContainer {', 'shutdown.slow.spec.ts runs it'],
   ["import { shutDownOnSignal } from 'pip-services4-redlock-node';", 'shutdown-steps.slow.spec.ts runs it'],
   ["campaign(lock.mutex('billing'), lead).catch((error) => {", 'likewise'],
+  ["import { Redis } from 'ioredis';", 'shutdown-script.slow.spec.ts runs it'],
   ['const tasks = new Set();', 'shutdown-endless.slow.spec.ts runs it'],
   [
     "const lock = new RedisLock('rediss://user:password@redis.example.com:6379', { key_prefix: 'locks:' });",

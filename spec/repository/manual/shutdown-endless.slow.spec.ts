@@ -244,12 +244,11 @@ describe('Work that does not end by itself:', function () {
     expect(await remedied.outcome(), remedied.process.output).to.deep.equal([0, false]);
   });
 
-  itOfRow('A script', 'exits with 143 halfway, and with 0 once it has closed its lock', async (remedy) => {
-    // The other programs of this file pass `stop`, and so count as services.
+  itOfRow('A script', 'exits with 143 halfway, and with 0 once it has set its code', async (remedy) => {
+    // The other programs of this file pass `stop`, and so exit with 0.
     const start = buildProgram(
       PRELUDE,
-      `const pool = { end: () => sleep(200) };
-      shutDownOnSignal(lock, { cleanUp: () => pool.end() });
+      `shutDownOnSignal(lock);
       process.on('SIGTERM', () => console.log('stopping'));
       await charge();
       if (process.env.HAS_MORE_STEPS) await sleep(600_000);

@@ -9,7 +9,7 @@ import { RedisLock, shutDownOnSignal } from 'pip-services4-redlock-node';
 
 const options = { ttl: 60_000, node_timeout: 1_000, connect_timeout: 20_000 };
 const lock = new RedisLock(process.argv.slice(2), options);
-shutDownOnSignal(lock, { stop: [], deadline: 300 });
+shutDownOnSignal(lock, { deadline: 300 });
 
 const take = (key) => lock.mutex(key, { timeout: 20_000 }).acquire();
 const leases = [await take('deadline/export'), await take('deadline/silent')];
