@@ -1,7 +1,4 @@
-/**
- * Runs the script of docs/shutdown.md. It does without `useServices`, whose timer would keep a script alive that ends by
- * itself.
- */
+/** Runs the script of docs/shutdown.md. It has to end by itself, which the timer of `useServices` would prevent. */
 import { expect } from 'chai';
 import { LOCK_OPTIONS } from '../../features/shutdown/programParts';
 import { LONG, useLocks, useMasters } from '../../support/locks';
@@ -18,7 +15,7 @@ const REACH = `
   }
   const reportWait = () => (lock.getStatus().waiters > 0 ? console.log('ready') : setTimeout(reportWait, 10));`;
 
-/** The places of the script before which the points are reached. */
+/** Each piece of the script, and the code that is inserted before it. */
 const POINTS: readonly (readonly [string, string])[] = [
   ['try {', "if (process.env.SIGNAL_AT === 'wait') reportWait(); await reach('start');"],
   ['await db.rpush', 'await reach(table);'],
