@@ -3,6 +3,7 @@ import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { campaign, isRefusal, oncePer, RedisLock, shutDownOnSignal } from 'pip-services4-redlock-node';
 
+// A pino or winston logger can replace the console.
 const lock = new RedisLock({ ...JSON.parse(readFileSync('locks.json', 'utf8')), logger: console });
 const server = createServer(handle).listen(process.env.PORT ?? 8080);
 const stopping = shutDownOnSignal(lock, { stop: [server], deadline: 25_000 });
@@ -34,14 +35,16 @@ async function runImport(lease) {
   try {
     await work('/import', lease.signal);
   } finally {
-    if (lease.isValid()) await saveProgress(); // after a loss, this could overwrite the next holder's progress
+    // The lease is still valid after a stop. After a loss, saving could overwrite the next holder's progress.
+    if (lease.isValid()) await saveProgress();
   }
 }
 
-// Inside a withLock callback, a busy semaphore would not count as a refusal, because that callback has begun.
+// Inside a withLock callback, isRefusal would be false for a busy semaphore, because that callback has begun.
+// For work that should finish at a shutdown, write SHORT instead of LONG.
 async function withMutexAndPermit(key, run) {
   await using outer = await lock.mutex(key, LONG).acquire();
-  // The permit's signal then covers both locks and the shutdown. Without this await, the mutex would end too early.
+  // The permit's signal follows that of the mutex. Without this await, the mutex would end too early.
   return await lock.semaphore('transcoders', 2, { ...LONG, stopOn: outer.signal }).withLock(run);
 }
 
