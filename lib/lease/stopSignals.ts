@@ -1,10 +1,8 @@
-/** What the signals of the option `stopOn` do to a call that has no lock yet. `leaseSignal.ts` has the rest. */
+/** What the signals of the option `stopOn` do to a call that has no lock yet. `LeaseStop.ts` has the rest. */
 import { InvalidStateException } from 'pip-services4-commons-node';
 import { type ContextLike, traceIdOf } from '../contract/Context';
 import { ErrorCode } from '../contract/ErrorCode';
 import { abortOnAny } from '../runtime/onAbort';
-
-export const NO_SIGNALS: readonly AbortSignal[] = [];
 
 /**
  * Each call gets an error of its own, and not the signal's reason. Running callbacks throw that same reason, so it
@@ -37,7 +35,7 @@ export async function waitUnlessStopped<T>(
   try {
     return await wait(either.signal);
   } catch (error) {
-    if (error === either.signal.reason) throwIfStopped(context, stopSignals);
+    throwIfStopped(context, stopSignals);
     throw error;
   } finally {
     disconnect();

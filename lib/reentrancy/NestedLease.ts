@@ -14,6 +14,8 @@ import {
   buildLeaseStatus,
 } from '../lease/leaseData';
 import { driveSignal, notifyLeaseEnd, onLeaseEnd } from '../lease/leaseSignal';
+import type { LeaseStop } from '../lease/LeaseStop';
+import { SIGNAL_MEMBERS } from '../lease/signalMembers';
 
 /**
  * A view of the leases that it re-enters, its *parents*. There are several if the call's keys were acquired separately.
@@ -29,28 +31,23 @@ export class NestedLease implements Lease {
   readonly #roots: readonly Lease[];
   readonly #controller = new AbortController();
   /** Remove the listeners on the parents, which may outlive this lease by a long time. */
-  readonly #unsubscribers: ((() => void) | null)[];
-  /**
-   * Whether the caller had been told to stop before it made this call, which then is part of its clean-up. The signal
-   * fires here too, but a helper that saves the progress has to return its result.
-   */
-  readonly #isCleanUp: boolean;
+  readonly #unsubscribers: readonly (() => void)[];
+  readonly #stop: LeaseStop | null;
   #outcome: ReleaseOutcome | null = null;
   #error: Error | null = null;
-  #hasGivenSignal = false;
 
   constructor(
     context: ContextLike,
     readonly keys: readonly string[],
     readonly fencingToken: number | null,
     parents: readonly Lease[],
-    stopSignals: readonly AbortSignal[],
+    stop: LeaseStop | null,
   ) {
     this.#context = context;
     this.#roots = [...new Set(parents.flatMap((parent) => (#roots in parent ? parent.#roots : [parent])))];
-    this.#isCleanUp = parents.some((parent) => parent.wasInterrupted || (#isCleanUp in parent && parent.#isCleanUp));
+    this.#stop = stop;
     this.#unsubscribers = parents.map((parent) => onLeaseEnd(parent, () => this.#lose(parents)));
-    this.#unsubscribers.push(driveSignal(this.#controller, this, stopSignals));
+    driveSignal(this.#controller, this, stop);
     // An ordinary lease starts its expiry timer only when its signal is first used. This signal depends on the parents
     // ending on time, so their timers are started now. `driveSignal` above covers a blocked event loop, in which no
     // timer fires.
@@ -58,17 +55,8 @@ export class NestedLease implements Lease {
   }
 
   get signal(): CancelSignal {
-    this.#hasGivenSignal = true;
+    this.#stop?.heed();
     return this.#controller.signal;
-  }
-
-  get wasInterrupted(): boolean {
-    return this.#hasGivenSignal && !this.#isCleanUp && this.#controller.signal.aborted;
-  }
-
-  /** See `QuorumLease.aborted`. */
-  get aborted(): boolean {
-    return this.signal.aborted;
   }
 
   /** Why the lease has ended before its release, or null if it has not. */
@@ -186,6 +174,8 @@ export class NestedLease implements Lease {
   }
 
   #unsubscribe(): void {
-    for (const unsubscribe of this.#unsubscribers) unsubscribe?.();
+    for (const unsubscribe of this.#unsubscribers) unsubscribe();
+    this.#stop?.end();
   }
 }
+Object.defineProperties(NestedLease.prototype, SIGNAL_MEMBERS);

@@ -52,14 +52,15 @@ for (const size of [1, 3]) {
         });
       }
 
-      it('is true in an outage, but not for the failed extension of a lease', async () => {
+      it('is true in an outage, but not for an extension or a forced release, which may have had an effect', async () => {
         const lease = await lock.mutex('held').acquire();
         await Promise.all(masters.map((master) => master.kill()));
         const refused = await rejectionOf(lock.mutex('key').withLock(() => expect.fail('started'), { timeout: 0 }));
         const notExtended = await rejectionOf(lease.extend(LONG));
+        const notReleased = await rejectionOf(lock.forceRelease('held'));
 
-        expect(notExtended).to.include({ code: 'NO_QUORUM' });
-        expect([isRefusal(refused, 'NO_QUORUM'), isRefusal(notExtended)]).to.eql([true, false]);
+        for (const error of [refused, notExtended, notReleased]) expect(error).to.include({ code: 'NO_QUORUM' });
+        expect([refused, notExtended, notReleased].map((error) => isRefusal(error))).to.eql([true, false, false]);
       });
 
       it('is true for a nested callback that has not had its turn', async () => {

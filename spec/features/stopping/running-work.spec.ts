@@ -97,6 +97,25 @@ for (const size of [1, 3]) {
         );
       });
 
+      it('throws STOPPED if its caller has taken its signal, but has not read it since the stop', async () => {
+        const work = (within: Lease): Promise<unknown> => {
+          readSignal(within);
+          stop.abort(reason);
+          return expectStopped(helper(within, readSignal), 'told');
+        };
+
+        await expectStopped(mutex.withLock(work), undefined);
+      });
+
+      it('makes its caller throw STOPPED if it has no callback, and has read its signal', async () => {
+        const work = async (within: Lease): Promise<string> => {
+          await using nested = await lock.mutex('key').acquire({ within });
+          return stopHalfway(nested);
+        };
+
+        await expectStopped(mutex.withLock(work), 'half');
+      });
+
       it('finishes the work if neither it nor its caller asks for a signal', async () => {
         const work = (within: Lease): Promise<string> => (stop.abort(reason), mutex.withLock(() => 'all', { within }));
 
@@ -158,6 +177,15 @@ for (const size of [1, 3]) {
         expect(await oncePer(lock.readWriteLock('job').read, LONG, job)).to.equal(null);
       });
 
+      it('returns the result of a job if the stop comes while its success is recorded', async () => {
+        const job = (lease: Lease): string => {
+          setImmediate(() => stop.abort(reason));
+          return readSignal(lease);
+        };
+
+        expect([await oncePer(mutex, LONG, job, { retry: true }), stop.signal.aborted]).to.eql(['not told', true]);
+      });
+
       it('stops waiting to take over', async () => {
         await (await open()).mutex('key').acquire();
         const standingBy = inBackground(oncePer(mutex, LONG, () => 'ran', { retry: true }));
@@ -179,6 +207,13 @@ for (const size of [1, 3]) {
         expect(isRefusal(error)).to.equal(true);
         expect(await oncePer(lock.mutex('key'), LONG, () => 'ran', { retry: true })).to.equal('ran');
       });
+    });
+
+    it('tryAcquire throws STOPPED even if a local holder has the lock', async () => {
+      await lock.mutex('key').acquire();
+      stop.abort(reason);
+
+      expect(await rejectionOf(mutex.tryAcquire())).to.include({ code: 'STOPPED' });
     });
 
     it('a campaign ends, and ignores the STOPPED of a lock inside its leader', async () => {

@@ -1,5 +1,6 @@
+import { EventEmitter, once } from 'node:events';
 import { expect } from 'chai';
-import { campaign, type Lease, type Locker, oncePer } from '../../../lib';
+import { campaign, isRefusal, type Lease, type Locker, oncePer } from '../../../lib';
 import { GUARD_MS, hasKey, useVirtualMasters } from '../../support/virtualMasters';
 import { inBackground, rejectionOf } from '../../support/waiting';
 
@@ -26,7 +27,7 @@ describe('A lease with stopOn', () => {
     for (let depth = 0; depth < 50; depth++)
       lease = await masters.run(lock.mutex(`inner/${depth}`, { ttl: GUARD_MS, stopOn: lease.signal }).acquire());
     const { signal } = lease;
-    masters.blockProcess(TTL_MS);
+    masters.suspendHost(TTL_MS);
 
     expect([signal.aborted, lease.isValid()]).to.eql([true, true]);
     expect(signal.reason).to.include({ code: 'LOCK_LOST' });
@@ -57,9 +58,35 @@ describe('A lease with stopOn', () => {
   });
 });
 
+describe('A job that close ends before its start counts as refused', () => {
+  const masters = useVirtualMasters();
+
+  it('while it claims the run', async () => {
+    masters.setRoundTrips(20, 20, 20);
+    const lock = await masters.open({ logger: { warn(): void {} } });
+    const job = inBackground(oncePer(lock.mutex('job'), GUARD_MS, () => 'ran'));
+    await masters.advanceUntil(() => hasKey(masters.at(0), 'job redlock:once'));
+    const closed = lock.close();
+
+    expect(isRefusal(await masters.run(rejectionOf(job)), 'CLOSED')).to.equal(true);
+    await masters.run(closed);
+  });
+
+  it('while it pauses in an outage', async () => {
+    const lock = await masters.open({ logger: { warn(): void {} } });
+    for (const server of masters.all) server.crash();
+    const job = inBackground(oncePer(lock.mutex('job'), 10 * GUARD_MS, () => 'ran'));
+    await masters.advance(200);
+    const closed = lock.close();
+
+    expect(isRefusal(await masters.run(rejectionOf(job)), 'CLOSED')).to.equal(true);
+    await masters.run(closed);
+  });
+});
+
 describe('A callback that takes its argument for a signal sees the end of', () => {
   const masters = useVirtualMasters();
-  const calls: Readonly<Record<string, (mutex: Locker, work: (argument: object) => void) => Promise<unknown>>> = {
+  const calls: Readonly<Record<string, (mutex: Locker, work: (argument: object) => unknown) => Promise<unknown>>> = {
     'a lease': (mutex, work) => mutex.withLock(work),
     'a nested lease': (mutex, work) => mutex.withLock((within: Lease) => mutex.withLock(work, { within })),
     'a leadership': (mutex, work) => campaign(mutex, work),
@@ -71,13 +98,25 @@ describe('A callback that takes its argument for a signal sees the end of', () =
       const seen: unknown[] = [];
       const work = (signal: Partial<AbortSignal>): never => {
         seen.push(signal.aborted);
-        masters.blockProcess(TTL_MS);
+        masters.suspendHost(TTL_MS);
         seen.push(signal.aborted, Object.keys(signal).includes('aborted'));
         throw new Error('ended');
       };
 
       await masters.run(rejectionOf(call(lock.mutex('key'), work)), GUARD_MS);
       expect(seen).to.eql([false, true, false]);
+    });
+
+    it(`${name} in a function of Node.js to which it passes that argument`, async () => {
+      const lock = await masters.open({ ttl: TTL_MS, logger: { warn(): void {} } });
+      const work = async (argument: object): Promise<never> => {
+        const waiting = once(new EventEmitter(), 'never', { signal: argument as AbortSignal });
+        await lock.forceRelease('key');
+        throw new Error('ended', { cause: await rejectionOf(waiting) });
+      };
+
+      const error = await masters.run(rejectionOf(call(lock.mutex('key'), work)), GUARD_MS);
+      expect(error).to.nested.include({ 'cause.name': 'AbortError', 'cause.cause.code': 'LOCK_LOST' });
     });
   }
 });
