@@ -66,4 +66,12 @@ export const CONNECTION_MUTANTS: readonly Mutant[] = [
     spec: 'spec/features/config/rediscovered.slow.spec.ts',
     title: 'can supply a new user for the same masters',
   },
+  {
+    bug: 'an idle process notices a reboot only after the grace period',
+    file: 'lib/master/connection/redisOptions.ts',
+    text: 'keepAlive: 5_000,',
+    replacement: '',
+    spec: 'spec/features/connections/keep-alive.spec.ts',
+    title: 'and the one that replaces it',
+  },
 ];
