@@ -74,4 +74,12 @@ export const CONNECTION_MUTANTS: readonly Mutant[] = [
     spec: 'spec/features/connections/keep-alive.spec.ts',
     title: 'and the one that replaces it',
   },
+  {
+    bug: 'an idle process stays ready while its only master is full',
+    file: 'lib/quorum/health/WriteProbe.ts',
+    text: 'else master.recordWrite(error);',
+    replacement: '',
+    spec: 'spec/features/lifecycle/idle-readiness.spec.ts',
+    title: 'is false while the server is full',
+  },
 ];
