@@ -5,6 +5,7 @@
  * while all is well, and stop while the process has only run markers.
  */
 import type { LockFate } from '../protocol/checkLocks';
+import { parseOwner, SECRET_LENGTH } from '../protocol/token';
 import { doTimersFire } from '../runtime/lostTimers';
 import { Timer } from '../runtime/Timer';
 import type { AdmissionOwner } from './AdmissionOwner';
@@ -18,6 +19,9 @@ import { type LeasedLock, type OwnLock, withoutReplacedLocks } from './ownLocks'
  * check, or releases in other processes would outrun the checks.
  */
 const LOCKS_PER_CHECK = 10;
+
+/** A program that rebuilds a lock may pass its value as a number. */
+const isOwnFormat = (token: unknown): boolean => parseOwner(String(token).slice(SECRET_LENGTH)) !== null;
 
 export class SingleMasterChecks {
   readonly #checks = new LockChecks();
@@ -87,8 +91,8 @@ export class SingleMasterChecks {
     });
     if (deleted.length === 0) this.#deletions.onQuietCheck(this.intervalMs);
     for (const lock of deleted) this.#deletions.onDeleted(lock);
-    // A foreign lock may have another library's value, which every check takes for another holder's.
-    this.#missingCount = missing.filter((lock) => !lock.isRunMarker && !lock.source.isForeign).length;
+    // A lock that was rebuilt from another library's value is missing in every check, even while it is held.
+    this.#missingCount = missing.filter(({ isRunMarker, token }) => !isRunMarker && isOwnFormat(token)).length;
     return missing;
   }
 

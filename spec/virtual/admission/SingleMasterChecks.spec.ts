@@ -328,6 +328,18 @@ describe('The checks of the locks on a single master', () => {
       });
     }
 
+    it('speed up for locks that were extended by value, so that a restart revives none that has ended', async () => {
+      const keys = keysOf(400);
+      const locks = await masters.run(Promise.all(keys.map((key) => owner.acquire([key], TTL_MS))));
+      await masters.run(Promise.all(locks.map((held) => byValue(held).extend(TTL_MS))));
+      await masters.run(Promise.all(locks.map((held) => held.release())));
+      // Ten at a time, this would take 40 checks.
+      await masters.advance(8 * CHECK_MS);
+      await restart();
+
+      expect(keys.filter((key) => hasKey(server, key))).to.eql([]);
+    });
+
     it("do not speed up for locks that have another library's values", async () => {
       for (const key of keysOf(100)) server.keyspace.set(key, key.replace(' ', ''), server.clockMs() + TTL_MS);
       const extend = (key: string): Promise<Lock> =>
@@ -337,6 +349,15 @@ describe('The checks of the locks on a single master', () => {
 
       // Each of these locks is also verified.
       expect(await sizesOfChecks(2)).to.eql([20, 20]);
+    });
+
+    it('keep a lock whose value the program has passed as a number', async () => {
+      server.keyspace.set('key', '17', server.clockMs() + TTL_MS);
+      const extended = await masters.run(new Lock(worker, ['key'], 17 as never, [], Infinity).extend(TTL_MS));
+      await masters.advance(2 * CHECK_MS);
+      await masters.run(extended.release());
+
+      expect(hasKey(server, 'key')).to.equal(false);
     });
 
     it('are not needed to write back only the later of two locks on a key', async () => {

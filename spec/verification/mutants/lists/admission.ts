@@ -570,4 +570,12 @@ export const ADMISSION_MUTANTS: readonly Mutant[] = [
     spec: 'spec/features/recovery/tokens.slow.spec.ts',
     title: 'expires on the recovered master when the later of the two tokens does',
   },
+  {
+    bug: 'the checks fall behind locks that were extended by value',
+    file: 'lib/admission/SingleMasterChecks.ts',
+    text: '!isRunMarker && isOwnFormat(token)',
+    replacement: 'false',
+    spec: 'spec/virtual/admission/SingleMasterChecks.spec.ts',
+    title: 'speed up for locks that were extended by value',
+  },
 ];
