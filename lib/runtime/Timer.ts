@@ -8,7 +8,7 @@
  */
 
 import { runDetached } from './detached';
-import { isImmediateReal, timerGeneration } from './fakeTimers';
+import { isImmediateReal, timerGeneration, wasDroppedByNodeTest } from './fakeTimers';
 import { TimerOrigin } from './lostTimers';
 
 /** The longest delay that `setTimeout` supports. Node fires a timer with a longer delay after 1 ms. */
@@ -51,6 +51,7 @@ export class Timer extends TimerOrigin {
   }
 
   clear(): void {
+    if (wasDroppedByNodeTest(this.#handle, this.startedBy)) return;
     // Call it as a plain function: a browser's clearTimeout rejects any other `this`.
     const clear = this.#clearTimeout;
     clear(this.#handle);

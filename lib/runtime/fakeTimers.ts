@@ -51,6 +51,22 @@ export function isFromRemovedFakeTimers(startedBy: typeof setTimeout): boolean {
   return startedBy !== setTimeout && startedBy !== nativeSetTimeout;
 }
 
+const isFirstInMockQueue = (handle: unknown): boolean =>
+  (handle as { readonly priorityQueuePosition?: number } | undefined)?.priorityQueuePosition === 1;
+
+/**
+ * Whether `mock.timers.reset()` of node:test has dropped this timer. A private field of its handle then still claims
+ * the head of the mock's queue, so clearing it would remove a timer of the next test. A timer that is really at the
+ * head makes way for an earlier one.
+ */
+export function wasDroppedByNodeTest(handle: NodeJS.Timeout, startedBy: typeof setTimeout): boolean {
+  if (!isFirstInMockQueue(handle)) return false;
+  const earlier = startedBy(() => {}, -Infinity);
+  const wasDropped = isFirstInMockQueue(earlier) && isFirstInMockQueue(handle);
+  earlier.close();
+  return wasDropped;
+}
+
 /**
  * Counts how often the timer functions have been replaced or restored.
  *

@@ -17,16 +17,16 @@ export const doTimersFire = (): boolean => !isTimeoutFake() && isImmediateReal()
 
 /** Remembers which timer functions were installed when an operation began. */
 export class TimerOrigin {
-  readonly #startedBy = setTimeout;
+  protected readonly startedBy = setTimeout;
 
   /** Whether the timers that the operation started will never fire. */
   get isLost(): boolean {
-    return isFromRemovedFakeTimers(this.#startedBy);
+    return isFromRemovedFakeTimers(this.startedBy);
   }
 
   /** Whether those timers are Node's own, and no test has replaced the timer functions at present. */
   get isNative(): boolean {
-    return areTimersNative(this.#startedBy);
+    return areTimersNative(this.startedBy);
   }
 }
 
