@@ -5,6 +5,7 @@
  */
 import { type ContextLike, traceIdOf } from '../contract/Context';
 import type { Caller } from '../lease/KeyBindings';
+import { checkKey } from './arguments/checkKeys';
 
 /** A context may last as long as the process, so its oldest keys are forgotten. For those, its trace id decides. */
 const MAX_KEYS_PER_CONTEXT = 1_000;
@@ -15,6 +16,8 @@ const keysByContext = new WeakMap<object, Set<string>>();
 /** Like {@link callerOf}, for an acquire. Call it before the attempt, because a caller who fails may release too. */
 export function registerCaller(context: ContextLike, key: string): Caller {
   if (typeof context === 'object' && context !== null) {
+    // An oversized key would otherwise stay in memory for as long as the context, although the acquire refuses it.
+    checkKey(context, key);
     const keys = keysByContext.get(context) ?? new Set<string>();
     // A set keeps the order of insertion, so this makes the key the newest.
     keys.delete(key);

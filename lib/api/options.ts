@@ -8,7 +8,7 @@ import type { Lease } from '../lease/Lease';
  *
  * A key is a string of 1 byte to 64 KiB. It must be valid Unicode, because two strings with lone surrogates could
  * become the same Redis key. One call can lock up to 1,000 keys, with a total size of up to 1 MiB. A key that is listed
- * twice is locked once.
+ * twice is locked once, but a list must not have more than 100,000 entries.
  *
  * Some names are reserved, so encode keys that come from user input, for example with `encodeURIComponent`:
  *

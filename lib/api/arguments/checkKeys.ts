@@ -15,6 +15,9 @@ const MAX_KEY_BYTES = 64 * 1024;
 const MAX_KEY_COUNT = 1000;
 const MAX_TOTAL_KEY_BYTES = 1024 * 1024;
 
+/** The limit before repeated keys are removed. Merely reading a much longer list would delay the process's renewals. */
+export const MAX_LIST_LENGTH = 100_000;
+
 /** UTF-8 encodes every lone surrogate as the same replacement character, so different keys would name the same lock. */
 const LONE_SURROGATE = /\p{Surrogate}/u;
 
@@ -24,13 +27,21 @@ const badKey = (context: ContextLike, actual: unknown, expected: string): Applic
 const badKeyList = (context: ContextLike, actual: string, expected: string): ApplicationException =>
   badArgumentError(context, ErrorCode.BAD_KEY, 'list of keys', actual, expected);
 
+const tooManyKeys = (context: ContextLike, count: number): ApplicationException =>
+  badKeyList(context, `${count} keys long`, `at most ${MAX_KEY_COUNT} keys long`);
+
 /** @returns the length of the key in bytes */
-function checkKey(context: ContextLike, key: string): number {
+export function checkKey(context: ContextLike, key: string): number {
   if (typeof key !== 'string' || key === '') throw badKey(context, key, 'a non-empty string');
   const bytes = Buffer.byteLength(key);
   if (bytes > MAX_KEY_BYTES) throw badKey(context, `${bytes} bytes`, `at most ${MAX_KEY_BYTES} bytes long`);
   if (LONE_SURROGATE.test(key)) throw badKey(context, JSON.stringify(key).slice(0, 80), 'text without lone surrogates');
   return bytes;
+}
+
+/** Call this before a caller's list is read. A sparse array can have billions of entries without taking any memory. */
+export function checkListLength(context: ContextLike, { length }: readonly unknown[]): void {
+  if (length > MAX_LIST_LENGTH) throw tooManyKeys(context, length);
 }
 
 /**
@@ -48,10 +59,9 @@ export function checkKeys(context: ContextLike, keys: string | readonly string[]
   if (!Array.isArray(keys) || keys.length === 0) {
     throw badKey(context, toDisplayText(keys), 'a string or a non-empty list of strings');
   }
+  checkListLength(context, keys);
   const distinct = [...new Set(keys as readonly string[])];
-  if (distinct.length > MAX_KEY_COUNT) {
-    throw badKeyList(context, `${distinct.length} keys long`, `at most ${MAX_KEY_COUNT} keys long`);
-  }
+  if (distinct.length > MAX_KEY_COUNT) throw tooManyKeys(context, distinct.length);
   const bytes = distinct.reduce((sum, key) => sum + checkKey(context, key), 0);
   if (bytes > MAX_TOTAL_KEY_BYTES) {
     throw badKeyList(context, `${bytes} bytes long`, `at most ${MAX_TOTAL_KEY_BYTES} bytes long`);
