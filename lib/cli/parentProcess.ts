@@ -5,7 +5,7 @@
  * files from being inherited. The original state is not recorded anywhere, so the functions here have to infer it.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync, fstatSync, readdirSync, type Stats } from 'node:fs';
+import { existsSync, fstatSync, lstatSync, readdirSync, type Stats } from 'node:fs';
 import { isatty } from 'node:tty';
 import { ignoresHangup, readFileLimits } from './procfs';
 
@@ -50,7 +50,9 @@ export function inheritedDescriptors(): readonly number[] {
   // Node holds both ends of its internal pipes. A pipe that is also on stdout, as after `7>&1`, is the parent's.
   const isOwnPipe = (pipe: Stats): boolean => {
     const ends = open.filter(({ stat }) => stat.isFIFO() && stat.ino === pipe.ino);
-    return pipe.isFIFO() && ends.length === 2 && ends.every(({ fd }) => fd > 2);
+    // After `5< <(command)`, the same end is open twice. The mode of its link shows whether an end reads or writes.
+    const modes = new Set(ends.map(({ fd }) => lstatSync(`/dev/fd/${fd}`).mode));
+    return pipe.isFIFO() && ends.length === 2 && modes.size === 2 && ends.every(({ fd }) => fd > 2);
   };
   return open
     .filter(({ stat }, index) => index < firstOwnIndex || !(isKernelObject(stat) || isOwnPipe(stat)))

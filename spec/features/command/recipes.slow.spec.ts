@@ -159,6 +159,14 @@ describe('The documented uses of the redlock command', function () {
     expect(['three', 'seven'].map((name) => readFileSync(join(work.path, name), 'utf8'))).to.eql(['3\n', '7\n']);
   });
 
+  it("pass the pipes of a process substitution to the job, and none of Node's own", async () => {
+    const inBash = async (line: string): Promise<string> => (await run(`bash -c '${line}'`).ended).output;
+    expect(await inBash('redlock run job -- sh -c "cat <&5 >&6" 5< <(echo secret) 6> >(cat)')).to.equal('secret\n');
+
+    const listPipes = 'bash -c "for fd in {3..49}; do test -p /dev/fd/\\$fd && echo \\$fd; done" 7< <(true)';
+    expect(await inBash(`redlock run job -- ${listPipes}`)).to.equal('7\n');
+  });
+
   it('report a full disk in one line, and exit quietly on a closed pipe', async () => {
     const full = await run('redlock --help > /dev/full').ended;
     expect(full.code).to.equal(74);
