@@ -34,10 +34,14 @@ describe('An oversized argument', () => {
   const CALLS: Record<string, (list: string[]) => Promise<unknown>> = {
     'the keys of a mutex': async (list) => lock.mutex(list),
     'the keys of withLock': (list) => lock.withLock(null, list, LONG, () => {}),
+    'one key of a mutex': async (list) => lock.mutex([list as never]),
+    'one key of a nested list': async (list) => lock.mutex([[list] as never]),
+    'the key of acquireLock': (list) => lock.acquireLock(null, list as never, LONG),
     'the keys of a hand-over': (keys) => adoptWith({ keys }),
     'the former tokens of a hand-over': (formerTokens) => adoptWith({ formerTokens }),
     'one former token of a hand-over': (list) => adoptWith({ formerTokens: [list as never] }),
     'the resources of the drop-in class': (list) => redlock.acquire(list, LONG),
+    'one resource of the drop-in class': (list) => redlock.acquire([list as never], LONG),
     'the resources of an extension by value': (list) => new Lock(redlock, list, 'value', [], Infinity).extend(LONG),
     'the resources of a release by value': (list) => new Lock(redlock, list, 'value', [], Infinity).release(),
   };
