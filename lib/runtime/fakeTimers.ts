@@ -59,7 +59,10 @@ const isFirstInMockQueue = (handle: unknown): boolean =>
  * the head of the mock's queue, so clearing it would remove a timer of the next test. A timer that is really at the
  * head makes way for an earlier one.
  */
-export function wasDroppedByNodeTest(handle: NodeJS.Timeout, startedBy: typeof setTimeout): boolean {
+export function wasDroppedByNodeTest(
+  handle: unknown,
+  startedBy: (run: () => void, ms: number) => NodeJS.Timeout,
+): boolean {
   if (!isFirstInMockQueue(handle)) return false;
   const earlier = startedBy(() => {}, -Infinity);
   const wasDropped = isFirstInMockQueue(earlier) && isFirstInMockQueue(handle);

@@ -12,6 +12,8 @@ import {
   timerGeneration,
 } from './fakeTimers';
 
+export { wasDroppedByNodeTest } from './fakeTimers';
+
 /** False under fake timers, where a wait that only a timer can end would hang the application's test. */
 export const doTimersFire = (): boolean => !isTimeoutFake() && isImmediateReal();
 

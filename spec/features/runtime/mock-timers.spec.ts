@@ -9,7 +9,7 @@ type Handle = NodeJS.Timeout & { priorityQueuePosition?: number };
 describe('Under the mock timers of node:test', () => {
   afterEach(() => mock.timers.reset());
   const create = useLocks().creator(() => ({ connections: 'memory://mock-timers' }));
-  const enable = (): void => mock.timers.enable({ apis: ['setTimeout'] });
+  const enable = (): void => mock.timers.enable({ apis: ['setTimeout', 'setInterval'] });
 
   /** One test of an application, which has a timer of its own while it does the work. */
   async function firesOwnTimer(work: () => unknown): Promise<boolean> {
@@ -34,6 +34,14 @@ describe('Under the mock timers of node:test', () => {
     for (const lock of [create(), create(), create()]) {
       expect(await firesOwnTimer(() => lock.mutex('key').withLock(() => {}))).to.equal(true);
       await lock.close();
+    }
+  });
+
+  it('so does a lock that publishes its gauges to counters', async () => {
+    const counters = { increment() {}, stats() {}, last() {}, beginTiming: () => ({ endTiming() {} }) };
+    for (const lock of [create({ counters }), create({ counters })]) {
+      expect(await firesOwnTimer(() => lock.open())).to.equal(true);
+      expect(await firesOwnTimer(() => lock.close())).to.equal(true);
     }
   });
 
