@@ -10,7 +10,13 @@ import { quoteKeys } from '../contract/printable';
 import type { Lease } from '../lease/Lease';
 import { blocks } from '../protocol/lockKinds';
 import { currentHolderChain } from './asyncContext';
-import { type CriticalSection, findAwaitingSections, listBlockers, recipesByLease } from './criticalSections';
+import {
+  type CriticalSection,
+  findAwaitingSections,
+  isStartedInSection,
+  listBlockers,
+  recipesByLease,
+} from './criticalSections';
 import { holdsLeaseOf, linkHolders, reenter, sharesLockNamespace } from './holderChain';
 
 /**
@@ -63,7 +69,9 @@ export function checkSelfWait(
   // A semaphore may get its permit from another holder. Where the policy is to wait, a call with a limit simply times
   // out, and only one without a limit needs a warning.
   if (kind.permitCount !== null || (policy === 'wait' && !waitsForever(session, request))) return wait();
-  // A stack trace is slow, and most calls need none, because no callback of this process holds their keys.
+  // A stack trace is slow, and most calls need none, because no callback has started them or holds their keys. For a
+  // reentrant call, an overlooked holder would cost the lock and not only a better error, so only its keys count.
+  if (policy !== 'reenter' && !isStartedInSection()) return wait();
   const suspects = listBlockers(keys, kind)?.filter((section) => isSuspect(section, session, request, policy));
   if (suspects?.length === 0) return wait();
   return findAwaitingSections(suspects).then((callers) => {

@@ -82,6 +82,35 @@ export async function withLock(
   };
 }
 
+/** This library, through `withLock` with a stop signal that all calls share. */
+export async function withStopSignal(masters: readonly Endpoint[], options: Options): Promise<Contender> {
+  const lock = await openLock(masters, THIS_VERSION, options);
+  const stopOn = new AbortController().signal;
+  return {
+    name: 'this library',
+    pair: (key) => lock.mutex(key, { ttl: TTL_MS, stopOn }).withLock(({ signal }) => checkSignal(signal)),
+    close: () => lock.close('bench'),
+  };
+}
+
+/** This library, through two calls of `withLock` on one key. The second arrives while the first callback is running. */
+export async function behindLocalHolder(masters: readonly Endpoint[], options: Options): Promise<Contender> {
+  const lock = await openLock(masters, THIS_VERSION, options);
+  const pair = async (key: string): Promise<void> => {
+    const mutex = lock.mutex(key, { ttl: TTL_MS, timeout: TTL_MS });
+    const [started, finished] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const first = mutex.withLock(() => {
+      started.resolve();
+      return finished.promise;
+    });
+    await started.promise;
+    const second = mutex.withLock(({ signal }) => checkSignal(signal));
+    finished.resolve();
+    await Promise.all([first, second]);
+  };
+  return { name: 'this library', pair, close: () => lock.close('bench') };
+}
+
 /** This library, through `withLock` on a list of keys. */
 export async function listOfKeys(masters: readonly Endpoint[], options: Options, length: number): Promise<Contender> {
   const lock = await openLock(masters, THIS_VERSION, options);

@@ -9,6 +9,8 @@ import { withMasters } from './withMasters';
 const CALLS: readonly CountedCall[] = [
   'tryAcquireLock',
   'withLock',
+  'withLock with stopOn',
+  'withLock, and another behind its callback',
   'withLock on 10 keys',
   'singleFlight',
   "the drop-in's acquire",

@@ -1,7 +1,18 @@
 /** A process that counts the cost of one kind of call, reports it, and exits. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { getHeapStatistics, promiseHooks } from 'node:v8';
-import { dropIn, facade, flight, listOfKeys, redlockAlone, redlockUsing, THIS_VERSION, withLock } from './contenders';
+import {
+  behindLocalHolder,
+  dropIn,
+  facade,
+  flight,
+  listOfKeys,
+  redlockAlone,
+  redlockUsing,
+  THIS_VERSION,
+  withLock,
+  withStopSignal,
+} from './contenders';
 import type { Endpoint } from './Endpoint';
 import { InstantReplies } from './InstantReplies';
 import { type Contender, LANES, median } from './measure';
@@ -15,6 +26,8 @@ const OPTIONS = { owner: 'worker/1234/1' };
 const CONTENDERS = {
   tryAcquireLock: (masters) => facade(masters, THIS_VERSION, OPTIONS),
   withLock: (masters) => withLock(masters, THIS_VERSION, OPTIONS),
+  'withLock with stopOn': (masters) => withStopSignal(masters, OPTIONS),
+  'withLock, and another behind its callback': (masters) => behindLocalHolder(masters, OPTIONS),
   'withLock on 10 keys': (masters) => listOfKeys(masters, OPTIONS, 10),
   singleFlight: (masters) => flight(masters, OPTIONS),
   "the drop-in's acquire": (masters) => dropIn(masters, OPTIONS, 'acquire'),

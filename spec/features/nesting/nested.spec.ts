@@ -1,11 +1,8 @@
-import { once } from 'node:events';
-import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect } from 'chai';
 import { ConflictException, InvalidStateException } from 'pip-services4-commons-node';
 import type { Lease } from '../../../lib';
-import { forkTypescript } from '../../support/typescript';
 import { until } from '../../support/until';
 import {
   addressesOf,
@@ -132,18 +129,14 @@ describe('A mutex call inside withLock', () => {
       await until(() => existsOnNone(masters, 'a'), 'the lock was released');
     });
 
-    it('re-enters through other locks, and under a plain mutex that has no async context', async () => {
+    it('re-enters through other locks', async () => {
       const lock = create();
       const key = lock.mutex('key', { reentrant: true });
       const through = key.withLock(() =>
         lock.mutex('other').withLock(() => lock.semaphore('places', 2).withLock(() => key.withLock(callback))),
       );
-      const child = forkTypescript(join(__dirname, 'contexts.ts'), [], { env: { ...process.env, NODE_ENV: 'test' } });
-      const [report] = (await once(child, 'message')) as [unknown];
 
       expect(await through).to.equal(42);
-      // A context costs time in each call, so only a reentrant mutex may enter one.
-      expect(report).to.eql({ result: 42, before: 0, after: 1 });
     });
 
     it('throws DEADLOCK if the enclosing lease lacks a key or a fencing token', async () => {

@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import type { RedisLock } from '../../../lib';
+import type { Lease, Locker, LockError, RedisLock } from '../../../lib';
 import { until } from '../../support/until';
 import { addressesOf, collectWarnings, DEFAULT_TTL_MS, LONG, useLocks, useMasters } from '../../support/locks';
 import { useWording } from '../../support/wording';
@@ -56,5 +56,33 @@ describe('A call without a time limit that waits for its own caller', () => {
     await read(() => Promise.all([read(meet), read(meet)]));
 
     expect(warnings).to.deep.equal([]);
+  });
+});
+
+describe('A call that an outside event starts, and that the callback on its key awaits,', () => {
+  const open = useLocks().opener(useMasters(1));
+
+  /** The reaction to `event` is registered outside the callback, so it runs without the callback's async context. */
+  function nestThroughEvent(outer: Locker, inner: (lease: Lease) => Promise<string>): Promise<unknown> {
+    const event = Promise.withResolvers<Lease>();
+    const handled = event.promise.then(inner);
+    const work = async (lease: Lease): Promise<string> => {
+      event.resolve(lease);
+      return await handled;
+    };
+    return outer.withLock(work).catch(({ code }: LockError) => code);
+  }
+
+  it('throws LOCK_TIMEOUT, unless it has within', async () => {
+    const mutex = (await open()).mutex('key', { timeout: 50 });
+
+    expect(await nestThroughEvent(mutex, () => mutex.withLock(() => 'ran'))).to.equal('LOCK_TIMEOUT');
+    expect(await nestThroughEvent(mutex, (within) => mutex.withLock(() => 'ran', { within }))).to.equal('ran');
+  });
+
+  it('re-enters the lock if it is reentrant', async () => {
+    const mutex = (await open()).mutex('key', { reentrant: true });
+
+    expect(await nestThroughEvent(mutex, () => mutex.withLock(() => 'ran'))).to.equal('ran');
   });
 });
