@@ -41,6 +41,15 @@ describe('singleFlight', () => {
     cache = new Cache();
   });
 
+  it('rejects every caller of a key that leaves no room for the name of its lock', async () => {
+    const flight = singleFlight(host());
+    const call = (): Promise<unknown> =>
+      thrownBy(flight('k'.repeat(65_536), cache.flight), BadRequestException, 'BAD_KEY');
+
+    await Promise.all([call(), call()]);
+    await call();
+  });
+
   it('computes once for 200 callers on 5 hosts, whatever the configured retries', async () => {
     const flights = Array.from({ length: 5 }, () => singleFlight(host({ retries: 0 })));
     const calls = flights.flatMap((flight) => Array.from({ length: 40 }, () => flight('key', cache.flight)));
