@@ -12,7 +12,7 @@ import type { ServiceSide } from './messages';
 
 const REQUEST = 'GET / HTTP/1.1\r\nHost: bench\r\n\r\n';
 
-/** On Node.js 24, the CPU time of a request keeps falling for about 14,000 requests, while the JIT optimizes the code. */
+/** The CPU time of a request keeps falling for thousands of requests, while the JIT optimizes the code. */
 const WARM_UP_REQUESTS = 16_000;
 
 export interface ServiceSettings {

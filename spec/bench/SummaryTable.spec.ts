@@ -1,23 +1,53 @@
 import { expect } from 'chai';
+import type { ServiceSide } from './messages';
 import { SummaryTable } from './SummaryTable';
 
 describe("The benchmark's table", () => {
-  /** The cells for the three peers, if this library scores each of the values in one run, and one peer scores 100. */
-  function ratioCells(peer: string, ...values: readonly number[]): readonly string[] {
-    const figures = (name: string, value: number) => ({ name, value, ratio: NaN, rounds: [value] });
+  type Scores = Partial<Record<ServiceSide, number>>;
+
+  /** The cells for the two peers, if this library scores 100 in each run, and the other sides as given. */
+  function ratioCells(scenario: Parameters<SummaryTable['record']>[0], ...runs: readonly Scores[]): readonly string[] {
     const table = new SummaryTable();
-    for (const value of values) table.record('busyService', 1, [figures('this library', value), figures(peer, 100)]);
+    for (const scores of runs) {
+      const sides = Object.entries({ 'this library': 100, ...scores });
+      const figures = sides.map(([name, value]) => ({ name, value, ratio: NaN, rounds: [value] }));
+      table.record(scenario, 1, figures);
+    }
     const cells = table.toMarkdown().split('\n').at(-1)?.split('|') ?? [];
     return cells.slice(4, -1).map((cell) => cell.trim());
   }
 
+  const redlockRuns = (...values: readonly number[]): Scores[] => values.map((value) => ({ 'redlock alone': value }));
+
   it('gives ratios to one decimal place, with their range if the runs differ', () => {
-    expect(ratioCells('redlock alone', 118, 131, 144)).to.eql(['1.3 (1.2 to 1.4)', '', '']);
-    expect(ratioCells('redlock auto-pipelined', 128, 131, 133)).to.eql(['', '', '1.3']);
+    expect(ratioCells('handOver', ...redlockRuns(85, 76, 70))).to.eql(['1.3 (1.2 to 1.4)', '']);
+    expect(ratioCells('handOver', ...redlockRuns(78, 76, 75))).to.eql(['1.3', '']);
   });
 
   it('does not round a small ratio to zero', () => {
-    expect(ratioCells('redis-semaphore', 4.2)).to.eql(['', '0.04', '']);
-    expect(ratioCells('redis-semaphore', 0.42)).to.eql(['', '0.004', '']);
+    expect(ratioCells('busyKeyMeanWait', { 'redis-semaphore': 2400 })).to.eql(['', '0.04']);
+    expect(ratioCells('busyKeyMeanWait', { 'redis-semaphore': 24_000 })).to.eql(['', '0.004']);
+  });
+
+  const BOTH_CONFIGURATIONS: Scores = {
+    'redlock alone': 125,
+    'redlock auto-pipelined': 50,
+    'redis-semaphore': 40,
+    'redis-semaphore auto-pipelined': 200,
+  };
+
+  it("compares a rate with each peer's higher one, and marks that of an auto-pipelined side", () => {
+    expect(ratioCells('busyProduction', BOTH_CONFIGURATIONS)).to.eql(['0.8', '0.5†']);
+  });
+
+  it("compares CPU time with each peer's lower one", () => {
+    expect(ratioCells('busyServiceCpu', BOTH_CONFIGURATIONS)).to.eql(['2.0†', '2.5']);
+    expect(ratioCells('networkServiceCpu', BOTH_CONFIGURATIONS)).to.eql(['2.0†', '2.5']);
+  });
+
+  it('chooses one configuration for all runs, by its median', () => {
+    const runs = [50, 125, 200].map((rate) => ({ 'redlock alone': 100, 'redlock auto-pipelined': rate }));
+
+    expect(ratioCells('busyService', ...runs)).to.eql(['0.8 (0.5 to 2.0)†', '']);
   });
 });

@@ -1,6 +1,6 @@
 /** Collects the results of the summary's runs, and formats them as a table for docs/speed.md. */
 import { FEW_LANES, type Figures, LANES, median, ratioOf } from './measure';
-import { SERVICE_SIDES, type ServiceSide } from './messages';
+import { AUTO_PIPELINED, type Peer, type ServiceSide } from './messages';
 
 /** The title of each scenario, in the order of the table. */
 const TITLES = {
@@ -38,14 +38,15 @@ const TITLES = {
 
 type Scenario = keyof typeof TITLES;
 
-const HEADINGS = [
-  'Scenario',
-  'Masters',
-  'This library',
-  'Ratio to `redlock`',
-  'To `redis-semaphore`',
-  'To auto-pipelined `redlock`',
-];
+/** The scenarios of the HTTP service in which a lower figure is the better one. The others are rates. */
+const SERVICE_COSTS: readonly string[] = ['busyServiceCpu', 'networkServiceCpu'] satisfies Scenario[];
+
+const HEADINGS = ['Scenario', 'Masters', 'This library', 'Ratio to `redlock`', 'To `redis-semaphore`'];
+const PEERS: readonly Peer[] = ['redlock alone', 'redis-semaphore'];
+
+/** Follows a ratio that refers to the auto-pipelined side of a peer. */
+const MARK = '†';
+export const LEGEND = `${MARK} The ratio refers to that library with enableAutoPipelining, which did better than without.`;
 
 /** The figures of one run, with those of this library first. */
 type Run = readonly Figures[];
@@ -67,7 +68,7 @@ export class SummaryTable {
       const results = this.#results.filter((result) => result.scenario === scenario);
       return [...new Set(results.map(({ masters }) => masters))].map((size, index) => {
         const runs = results.filter(({ masters }) => masters === size).map(({ run }) => run);
-        const ratios = SERVICE_SIDES.slice(1).map((peer) => ratioCell(runs, peer));
+        const ratios = PEERS.map((peer) => peerCell(runs, peer, SERVICE_COSTS.includes(scenario)));
         return [index === 0 ? title : '', String(size), figureCell(runs), ...ratios];
       });
     });
@@ -88,12 +89,28 @@ function formatFigure(value: number): string {
   return value.toLocaleString('en-US', { maximumSignificantDigits: 3 });
 }
 
-/** The median of the runs, with their range if they differ. It is empty if the peer takes no part in the scenario. */
-function ratioCell(runs: readonly Run[], peer: ServiceSide): string {
-  const ratios = runs
-    .filter((run) => run.some(({ name }) => name === peer))
-    .map((run) => ratioOf(run[0] as Figures, run, peer));
-  if (ratios.length === 0) return '';
+/**
+ * The ratio to the better configuration of a peer, or nothing if the peer takes no part in the scenario. One
+ * configuration is chosen for all runs, because taking the better one of each run would turn noise into a lead.
+ */
+function peerCell(runs: readonly Run[], peer: Peer, isCost: boolean): string {
+  const [plain, pipelined] = [ratiosTo(runs, peer), ratiosTo(runs, AUTO_PIPELINED[peer])];
+  if (plain.length === 0) return '';
+  if (pipelined.length === 0) return formatRatios(plain);
+  // The peer's figure is the divisor, so its higher rate gives a lower ratio, and its lower cost a higher one.
+  const isPipelinedBetter = isCost ? median(pipelined) > median(plain) : median(pipelined) < median(plain);
+  return isPipelinedBetter ? formatRatios(pipelined) + MARK : formatRatios(plain);
+}
+
+/** This library's ratio to a side, in each run that has that side. */
+function ratiosTo(runs: readonly Run[], side: ServiceSide): readonly number[] {
+  return runs
+    .filter((run) => run.some(({ name }) => name === side))
+    .map((run) => ratioOf(run[0] as Figures, run, side));
+}
+
+/** The median of the runs, with their range if they differ. */
+function formatRatios(ratios: readonly number[]): string {
   const [low, high] = [formatRatio(Math.min(...ratios)), formatRatio(Math.max(...ratios))];
   return formatRatio(median(ratios)) + (low === high ? '' : ` (${low} to ${high})`);
 }

@@ -184,8 +184,12 @@ async function redlockWith(
  * @param work if there is any, the lock is set up for renewal, like those of `withLock` and `using`. The package
  *   has no signal for a lost lock, so the check reads `isAcquired`
  */
-export async function redisSemaphore(masters: readonly Endpoint[], work?: Work): Promise<Contender> {
-  const clients = await connectAll(masters);
+export async function redisSemaphore(
+  masters: readonly Endpoint[],
+  work?: Work,
+  clientOptions?: ClientOptions,
+): Promise<Contender> {
+  const clients = await connectAll(masters, clientOptions);
   const options = { lockTimeout: TTL_MS, acquireAttemptsLimit: 1, refreshInterval: work ? TTL_MS / 2 : 0 };
   return {
     name: 'redis-semaphore',

@@ -7,10 +7,16 @@ export type Side = (typeof SIDES)[number];
 /** The libraries that are compared without contention, on one busy key, and in their cost to the masters. */
 export const LIBRARIES = [...SIDES, 'redis-semaphore'] as const;
 export type Library = (typeof LIBRARIES)[number];
-/** The HTTP service is also measured with `redlock` on clients that have `enableAutoPipelining`. */
-export const SERVICE_SIDES = [...LIBRARIES, 'redlock auto-pipelined'] as const;
+/** The sides of the other libraries whose ioredis clients have `enableAutoPipelining`. */
+export const AUTO_PIPELINED = {
+  'redlock alone': 'redlock auto-pipelined',
+  'redis-semaphore': 'redis-semaphore auto-pipelined',
+} as const;
+export type Peer = keyof typeof AUTO_PIPELINED;
+/** Only the HTTP service has enough commands in flight on one connection to gain from auto-pipelining. */
+export const SERVICE_SIDES = [...LIBRARIES, ...Object.values(AUTO_PIPELINED)] as const;
 export type ServiceSide = (typeof SERVICE_SIDES)[number];
-/** The side to which all ratios refer. */
+/** The side to which the ratios that are printed during a run refer. */
 export const BASELINE: Side = 'redlock alone';
 
 /** A call that is due `afterMs` after the start of a measurement. */

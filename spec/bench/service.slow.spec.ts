@@ -1,7 +1,9 @@
 import { expect } from 'chai';
-import type { Redis } from 'ioredis';
+import { Redis } from 'ioredis';
+import { spy } from 'sinon';
 import { closeAll, connectAll } from './contenders';
-import { LIBRARIES } from './messages';
+import { AUTO_PIPELINED, SERVICE_SIDES, type ServiceSide } from './messages';
+import { serviceContender } from './serviceContender';
 import { ServiceProcess } from './ServiceProcess';
 import { withProductionMasters } from './withMasters';
 import { useMasters } from '../support/locks';
@@ -28,6 +30,25 @@ describe("The benchmark's HTTP service", () => {
     }
   });
 
+  async function sendsPipelines(name: ServiceSide): Promise<boolean> {
+    const contender = await serviceContender({ name, masters });
+    const pipeline = spy(Redis.prototype, 'pipeline');
+    try {
+      await contender.pair('key');
+      return pipeline.called;
+    } finally {
+      pipeline.restore();
+      await contender.close();
+    }
+  }
+
+  for (const peer of ['redlock alone', 'redis-semaphore'] as const) {
+    it(`sends pipelines with ${AUTO_PIPELINED[peer]}, and none with ${peer}`, async () => {
+      expect(await sendsPipelines(AUTO_PIPELINED[peer])).to.equal(true);
+      expect(await sendsPipelines(peer)).to.equal(false);
+    });
+  }
+
   it('reports CPU time that grows with its requests', async () => {
     const service = await ServiceProcess.start({ name: 'redlock alone', masters }, 1);
     try {
@@ -43,7 +64,7 @@ describe("The benchmark's HTTP service", () => {
 });
 
 describe("The benchmark's HTTP service with TLS and disk", () => {
-  for (const name of LIBRARIES) {
+  for (const name of SERVICE_SIDES) {
     it(`locks through the TLS port of masters that write each change to disk, with ${name}`, () =>
       withProductionMasters(2, async (masters) => {
         const service = await ServiceProcess.start({ name, masters, version: bundledVersion() }, 1);

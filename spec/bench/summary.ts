@@ -24,7 +24,7 @@ import { BASELINE, LIBRARIES, type Library, SERVICE_SIDES, SIDES } from './messa
 import { type Options, TABLE_PARTS, type TablePart } from './options';
 import { runContest } from './sections';
 import { type ServiceProcess, withServices } from './ServiceProcess';
-import { SummaryTable } from './SummaryTable';
+import { LEGEND, SummaryTable } from './SummaryTable';
 import { overNetwork, withFarMaster, withMasters, withProductionMasters } from './withMasters';
 import { grow, type WorkerProcess } from './WorkerProcess';
 
@@ -61,12 +61,11 @@ export async function benchSummary(options: Options): Promise<void> {
     console.log(`Run ${run} of ${runs}`);
     for (const part of parts) await MEASUREMENTS[part](options, table);
   }
-  console.log(`\n${table.toMarkdown()}`);
+  console.log(`\n${table.toMarkdown()}\n\n${LEGEND}`);
 }
 
 async function measureService(size: number, { rounds, isBrief }: Options, table: SummaryTable): Promise<void> {
-  const turns = Math.ceil(rounds / 8);
-  const sides = isBrief ? LIBRARIES : SERVICE_SIDES;
+  const turns = Math.ceil(rounds / 6);
   // On few cores, the rate also depends on the masters and on the load generator. The service's CPU time does so less.
   const measureBusy = async (scenario: 'busyService' | 'networkService', services: readonly ServiceProcess[]) => {
     const cpuTimes = new Map<string, number[]>(services.map(({ name }) => [name, []]));
@@ -83,9 +82,9 @@ async function measureService(size: number, { rounds, isBrief }: Options, table:
   };
 
   await withMasters(size, (masters) =>
-    withServices(sides, masters, async (services) => {
+    withServices(SERVICE_SIDES, masters, async (services) => {
       await measureBusy('busyService', services);
-      if (isBrief) return;
+      if (size === 1 && isBrief) return;
       const light = await interleaved(
         services,
         turns,
@@ -97,7 +96,7 @@ async function measureService(size: number, { rounds, isBrief }: Options, table:
     }),
   );
   await overNetwork(size, DELAY_MS, ({ endpoints }) =>
-    withServices(sides, endpoints, (services) => measureBusy('networkService', services)),
+    withServices(SERVICE_SIDES, endpoints, (services) => measureBusy('networkService', services)),
   );
 }
 
@@ -106,9 +105,9 @@ async function measureProduction({ rounds }: Options, table: SummaryTable): Prom
     console.log('  The rows with TLS and disk are skipped, because they cannot use REDIS_MASTERS or Docker Compose.');
     return;
   }
-  const turns = Math.ceil(rounds / 15);
+  const turns = Math.ceil(rounds / 12);
   await withProductionMasters(3, (masters) =>
-    withServices(LIBRARIES, masters, async (services) => {
+    withServices(SERVICE_SIDES, masters, async (services) => {
       const rates = (requests: number, inFlight: number): Promise<readonly Figures[]> =>
         interleaved(services, turns, BASELINE, (service) => service.rate(requests, inFlight), 1);
       table.record('busyProduction', 3, await rates(BUSY_REQUESTS, LANES));
