@@ -21,6 +21,7 @@ import {
 } from './contents.mjs';
 import { demand } from './demand.mjs';
 import { checkInstallation } from './installation.mjs';
+import { checkJest, JEST_PACKAGE } from './jest.mjs';
 import { checkCommand, checkLoading } from './loading.mjs';
 import { checkLinks, readLinks } from './links.mjs';
 import { check, inFolder, run } from './steps.mjs';
@@ -133,6 +134,9 @@ async function checkPackage(folder) {
     makeBundles(applications, join(folder, 'example'), source, { hasTopLevelAwait: true }),
   );
   await check('the bundles print what the README says', () => runWithMaster('--output', output, ...examples));
+  const tested = join(folder, 'tested');
+  await check('it installs alongside Jest', () => install(tested, tarball, JEST_PACKAGE));
+  await check("an application's tests pass with Jest's default settings", () => checkJest(tested, name, runWithMaster));
   const traced = join(folder, 'traced');
   await check('it installs alongside OpenTelemetry', () => install(traced, tarball, ...TELEMETRY_PACKAGES));
   await check('a service exports a trace and the metrics', () => checkTelemetry(traced, name));
