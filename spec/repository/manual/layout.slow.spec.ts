@@ -1,23 +1,17 @@
 import { expect } from 'chai';
 import { check, resolveConfig } from 'prettier';
-import { blocksOf, CHANGELOG, pageAt, PAGES, README } from '../../support/pages';
+import { blocksOf, pageAt, PAGES, README } from '../../support/pages';
 
 const PARSERS: Readonly<Record<string, string>> = { ts: 'typescript', js: 'babel', yaml: 'yaml' };
 
 describe('The documentation', () => {
   it('links to every current page from its index, and to the index from the README', () => {
     const index = pageAt('docs/README.md');
-    const unlisted = [README.file, index.file, 'docs/older-builds.md'];
+    const unlisted = [README.file, index.file];
     const others = PAGES.map(({ file }) => file).filter((file) => !unlisted.includes(file));
 
     expect(others.filter((file) => !index.text.includes(`](${file.replace('docs/', '')})`))).to.deep.equal([]);
     expect(README.text).to.include(`](${index.file})`);
-  });
-
-  it('links to the steps from older builds only where a reader upgrades', () => {
-    const linking = [...PAGES, CHANGELOG].filter(({ text }) => text.includes('older-builds.md)'));
-
-    expect(linking.map(({ file }) => file)).to.have.members(['docs/upgrading.md', CHANGELOG.file]);
   });
 
   // Prettier ignores the pages because it would pad their tables, so their code blocks are checked here.
