@@ -101,8 +101,7 @@ describe('ioredis', () => {
     await create().connect();
     const error = await errorFor(TLS_ALERT);
 
-    expect(error.message).to.include('Unknown RESP type 21 ');
-    expect(fromSocketError('master', error, null).kind).to.equal('not-redis');
+    expect(fromSocketError('master', error, null).message).to.include('requires TLS');
   });
 
   it('passes HELLO to sendCommand, and keeps the version in condition.protocol', async () => {

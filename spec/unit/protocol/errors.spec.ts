@@ -187,7 +187,7 @@ describe('MasterError', () => {
   it('recognizes TLS on a plain port, and a plain connection on a TLS port', () => {
     const reset = Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' });
     const timeout = Object.assign(new Error('connect ETIMEDOUT'), { code: 'ETIMEDOUT' });
-    const alert = new Error('Protocol error, got "\\u0015" as reply type byte. Please report this.');
+    const alert = new Error('Unknown RESP type 21 "\x15". Please report this.');
     const [handshake, unanswered] = ['tls-handshake', 'unanswered'] as const;
 
     expectWording(fromSocketError('a', reset, handshake).message, 'a reset in the handshake').to.include('TLS');
