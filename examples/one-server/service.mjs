@@ -25,6 +25,8 @@ async function handle({ url }, response) {
     else if (/^\/videos\/\d+$/.test(url)) await withMutexAndPermit(url.slice(1), run);
     else response.statusCode = 404;
   } catch (error) {
+    // Work that a shutdown has stopped ends here too, with an AbortError or the code STOPPED. To tell its client that
+    // the work can be resumed, check stopping.aborted.
     if (!isRefusal(error)) console.error(error);
     response.statusCode = isRefusal(error) ? 503 : 500;
   }
@@ -40,11 +42,11 @@ async function runImport(lease) {
   }
 }
 
-// Inside a withLock callback, isRefusal would be false for a busy semaphore, because that callback has begun.
+// The mutex has no callback, so no work has begun while the semaphore is busy, and isRefusal is true.
 // For work that should finish at a shutdown, write SHORT instead of LONG.
 async function withMutexAndPermit(key, run) {
   await using outer = await lock.mutex(key, LONG).acquire();
-  // The permit's signal follows that of the mutex. Without this await, the mutex would end too early.
+  // The permit's signal follows that of the mutex. A plain return would release the mutex before the work.
   return await lock.semaphore('transcoders', 2, { ...LONG, stopOn: outer.signal }).withLock(run);
 }
 
