@@ -10,9 +10,9 @@ const refusals = sharedValue('refusals', () => new WeakMap<object, boolean>());
 
 /**
  * Returns true if a call ended before its callback started, because the lock was busy, unavailable, closed or stopped.
- * The caller may then repeat the call. It is false once the error has left a callback, a job or a leader, even that
- * of another call with which this one shares the error, as the callers of a flight do. Under `acquire` and `acquireLock`,
- * the library sees no callback, so it does not know that work has begun.
+ * The caller may then repeat the call. It is false once the error has left a callback, a job or a leader. That holds
+ * for all calls that share one error, as the callers of a flight do. Under `acquire` and `acquireLock`, the library
+ * sees no callback, so it does not know that work has begun.
  *
  * ### Example ###
  *

@@ -62,7 +62,7 @@ export class LeaseStop {
     return this.interruption;
   }
 
-  /** A stop signal may last as long as the process. It must neither keep an ended lease in memory nor fire its signal. */
+  /** A stop signal may last as long as the process. It must not keep an ended lease in memory, or fire its signal. */
   end(): void {
     this.disconnect?.();
     this.signals = [];

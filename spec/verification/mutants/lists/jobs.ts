@@ -131,6 +131,14 @@ export const JOB_MUTANTS: readonly Mutant[] = [
     title: 'and leaves the period unused',
   },
   {
+    bug: 'a stopped job is recorded as a success',
+    file: 'lib/recipes/oncePer.ts',
+    text: 'if (stop?.findInterruption()) return result;',
+    replacement: '',
+    spec: 'spec/features/stopping/running-work.spec.ts',
+    title: 'and then lets one repeat it',
+  },
+  {
     bug: 'close frees the run marker of a shared job that is still working',
     file: 'lib/recipes/RunMarker.ts',
     text: "if (isLockError(lease.error, 'LOCK_LOST')) ",
