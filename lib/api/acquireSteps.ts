@@ -66,7 +66,7 @@ export function tryAcquire(
 /** Runs the acquire loop, which a stop signal cancels in the same way as the call's own `signal`. */
 function runLoop<T>(session: Session, request: AcquireRequest, run: (loop: AcquireLoop) => Promise<T>): Promise<T> {
   const { stopSignals } = request.leasePolicy;
-  if (stopSignals.length === 0) return run(new AcquireLoop(session, request, isOnBehalfOfHolder));
+  if (stopSignals === null) return run(new AcquireLoop(session, request, isOnBehalfOfHolder));
   const batch = request.signal ?? stopSignals[0];
   return waitUnlessStopped(request.context, request.signal, stopSignals, (signal) =>
     run(new AcquireLoop(session, { ...request, signal, batch }, isOnBehalfOfHolder)),
@@ -93,7 +93,8 @@ function serve<T>(
 
   const checkAndAsk = (): T | Promise<T> => {
     checkRequest(request, session.options);
-    throwIfStopped(request.context, request.leasePolicy.stopSignals);
+    const { stopSignals } = request.leasePolicy;
+    if (stopSignals !== null) throwIfStopped(request.context, stopSignals);
     return ask(session);
   };
   const isDraining = lifecycle.session === null;

@@ -61,7 +61,9 @@ export interface TryLeaseOptions extends AdoptOptions {
    * `STOPPED`, with the return value in `result`.
    *
    * Inside another lock, pass that lease's signal, so that the inner signal covers both locks. The option of a call
-   * replaces that of its mutex, so a clean-up can pass an empty list.
+   * replaces that of its mutex. A call that re-enters a lock is never refused, but follows the enclosing `stopOn` too,
+   * and returns its result after a stop only if its caller had already read that stop from its own signal. A clean-up
+   * passes an empty list to opt out of both.
    */
   readonly stopOn?: CancelSignal | readonly CancelSignal[] | null | undefined;
 }

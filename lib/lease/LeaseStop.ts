@@ -8,9 +8,12 @@ import { abortOnAny } from '../runtime/onAbort';
 export class LeaseStop {
   /** The call's own signals, and those of the leases that it re-enters. Empty once the lease has ended. */
   signals: readonly AbortSignal[];
-  /** Whether the holder, or a call that re-enters its lock, has asked for its signal, and so may end early. */
-  private isHeeded = false;
-  /** Whether the holder has read its signal since the stop. */
+  /**
+   * Who has asked for a signal, and so may end the work early: this lease's holder, and calls that re-enter its lock.
+   * Such a call no longer counts if it has ended before the stop.
+   */
+  private readonly heeders = new Set<LeaseStop>();
+  /** Whether the holder has read its signal since the stop, or a nested call has thrown STOPPED to it. */
   private isNoticed = false;
   /**
    * Whether the caller had noticed the stop before it made this call. A helper that saves the progress has to return
@@ -41,10 +44,15 @@ export class LeaseStop {
   }
 
   /** Call this when the holder asks for the lease's signal. */
-  heed(): void {
-    if (this.isHeeded) return;
-    this.isHeeded = true;
-    for (const parent of this.parents) parent.heed();
+  heed(heeder: LeaseStop = this): void {
+    const isFirst = this.heeders.size === 0;
+    this.heeders.add(heeder);
+    if (isFirst) for (const parent of this.parents) parent.heed(this);
+  }
+
+  private forget(heeder: LeaseStop): void {
+    if (this.firedSignal !== undefined || !this.heeders.delete(heeder)) return;
+    if (this.heeders.size === 0) for (const parent of this.parents) parent.forget(this);
   }
 
   /** Call this when the holder reads the lease's signal. It returns whether there has been a stop. */
@@ -57,8 +65,9 @@ export class LeaseStop {
    * answer stands, so that a stop does not fail a job whose success is being recorded.
    */
   findInterruption(): AbortSignal | null {
-    if (this.interruption === undefined)
-      this.interruption = this.isHeeded && !this.isCleanUp ? (this.firedSignal ?? null) : null;
+    if (this.interruption !== undefined) return this.interruption;
+    this.interruption = this.heeders.size > 0 && !this.isCleanUp ? (this.firedSignal ?? null) : null;
+    if (this.interruption !== null) for (const parent of this.parents) parent.notice();
     return this.interruption;
   }
 
@@ -66,5 +75,6 @@ export class LeaseStop {
   end(): void {
     this.disconnect?.();
     this.signals = [];
+    for (const parent of this.parents) parent.forget(this);
   }
 }

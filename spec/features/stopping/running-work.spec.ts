@@ -116,6 +116,35 @@ for (const size of [1, 3]) {
         await expectStopped(mutex.withLock(work), 'half');
       });
 
+      it('leaves its caller a success if it has read its signal, but has ended before the stop', async () => {
+        const work = async (within: Lease): Promise<string> => {
+          await helper(within, (inner) => helper(inner, readSignal));
+          stop.abort(reason);
+          return 'all';
+        };
+
+        expect(await mutex.withLock(work)).to.equal('all');
+      });
+
+      it('is not told of the stop if it passes an empty list', async () => {
+        const work = (within: Lease): Promise<string> => {
+          stop.abort(reason);
+          return mutex.withLock(readSignal, { within, stopOn: [] });
+        };
+
+        expect(await mutex.withLock(work)).to.equal('not told');
+      });
+
+      it('returns its result if an earlier one has thrown STOPPED to the same caller', async () => {
+        const work = (within: Lease): Promise<string> =>
+          helper(within, stopHalfway).catch(() => helper(within, readSignal));
+
+        expect(await rejectionOf(mutex.withLock(async (within) => [await work(within)]))).to.have.deep.property(
+          'result',
+          ['told'],
+        );
+      });
+
       it('finishes the work if neither it nor its caller asks for a signal', async () => {
         const work = (within: Lease): Promise<string> => (stop.abort(reason), mutex.withLock(() => 'all', { within }));
 
