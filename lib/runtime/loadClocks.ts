@@ -2,7 +2,7 @@
 
 /**
  * A clock that stops while this process is busy, so that its own delays are not blamed on the servers. Fake
- * timers and other runtimes may lack it.
+ * timers and Deno lack it.
  */
 export function idleClockMs(): number {
   // Bun reports a constant idle time once `node:perf_hooks` has been imported, so every delay would measure as zero.

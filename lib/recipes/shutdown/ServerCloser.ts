@@ -4,7 +4,6 @@
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { Server as NetServer, type Socket } from 'node:net';
-import { isPresent } from '../../contract/argumentChecks';
 import { InFlight } from '../../runtime/InFlight';
 import { settlesWithin, sleep } from '../../runtime/sleep';
 import { waitUntilWritten } from './waitUntilWritten';
@@ -25,7 +24,6 @@ type WriteHead = (this: ServerResponse, ...args: unknown[]) => ServerResponse;
 
 export class ServerCloser {
   #isClosing = false;
-  #hasKeptIdleSockets = false;
   readonly #sockets = new Set<Socket>();
   readonly #openSockets = new InFlight();
   /** The latest unfinished response of each connection. Pipelined responses are sent in order, so it ends last. */
@@ -55,8 +53,7 @@ export class ServerCloser {
       await this.#busySockets.waitUntilIdle();
       await settlesWithin(this.#openSockets.waitUntilIdle(), LINGER_MS);
     } while (this.#busySockets.count > 0);
-    // On Bun 1.2, this throws after the server's own `close`.
-    if (this.#hasKeptIdleSockets) this.server.closeIdleConnections();
+    this.server.closeIdleConnections();
   }
 
   /** Waits for the answers that holders have just sent on WebSockets. */
@@ -93,12 +90,10 @@ export class ServerCloser {
 
   /**
    * The server's own `close` also closes the idle connections, and takes one for idle while an ended response is still
-   * being sent. Bun 1.2 and Deno 2.5 offer no other way, because their servers have no handle of `node:net`.
+   * being sent.
    */
   #stopListening(): void {
-    this.#hasKeptIdleSockets = isPresent((this.server as { _handle?: unknown })._handle);
-    if (this.#hasKeptIdleSockets) NetServer.prototype.close.call(this.server);
-    else this.server.close();
+    NetServer.prototype.close.call(this.server);
   }
 
   #trackSocket(socket: Socket): void {

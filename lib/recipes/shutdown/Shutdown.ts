@@ -194,8 +194,7 @@ export class Shutdown {
       `The shutdown ${reason} while waiting for ${[...names].join(', ')}. ${describeLocksInUse(this.#locks)}`,
     );
     // An abort listener that was written for a lost lock may call `process.exit(0)`, which must not report a success.
-    // Bun 1.2 ignores a change of `process.exitCode` at this point.
-    process.on('exit', (code) => code === 1 || process.exit(1));
+    process.on('exit', () => (process.exitCode = 1));
     // A child process that was started with a lease's signal would otherwise go on writing beside the next holder.
     abortLeasesForExit(this.#locks);
     process.exit(1);

@@ -1,10 +1,10 @@
 import type { Cluster, Worker } from 'node:cluster';
 
-/** An import would slow down the start of every program. Early versions of Bun 1.2 lack this function. */
-const loadCluster = (): Cluster | undefined => process.getBuiltinModule?.('node:cluster');
+/** An import would slow down the start of every program. */
+const loadCluster = (): Cluster => process.getBuiltinModule('node:cluster');
 
 const clusterWorkers = (): readonly Worker[] =>
-  Object.values(loadCluster()?.workers ?? {}).filter((worker) => worker !== undefined);
+  Object.values(loadCluster().workers ?? {}).filter((worker) => worker !== undefined);
 
 /**
  * Passes the signal on to the workers of `node:cluster`, if this process has any, and waits for them. A platform

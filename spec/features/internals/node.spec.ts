@@ -60,10 +60,6 @@ describe('Node.js', () => {
 
   // `ServerCloser` avoids the HTTP server's own `close`, which would cut off a response that is still being sent.
   describe('gives an HTTP server', () => {
-    it('a _handle while it listens', () => {
-      expect(Reflect.get(server, '_handle')).to.be.an('object');
-    });
-
     it('the close of net.Server.prototype, which stops listening but lets an ended response be sent', async () => {
       // This is more than the buffers of both sockets hold.
       const body = Buffer.alloc(32 * 2 ** 20);

@@ -1,8 +1,8 @@
 /**
  * Runs the contract and the deadline of a shutdown on one runtime, against three new masters.
  *
- * Arguments: the runtime and its major version (such as `bun@1`), the working directory, and the command that starts
- * the runtime.
+ * Arguments: the runtime and its version (such as `bun@1` or `bun@1.5.0`), the working directory, and the command that
+ * starts the runtime.
  */
 import type { Master } from '../../support/Master';
 import { startMasters } from '../../support/masters';
@@ -22,7 +22,7 @@ async function runContract(requested: string, folder: string, command: readonly 
     const [version = 'a runtime that printed nothing'] = lines;
     console.log(version);
     if (failure !== null) throw new Error(`${version}: ${failure}`);
-    if (!version.startsWith(requested === 'node' ? 'node ' : `${requested.replace('@', ' ')}.`))
+    if (!`${version}.`.startsWith(requested === 'node' ? 'node ' : `${requested.replace('@', ' ')}.`))
       throw new Error(`${version} ran instead of ${requested}`);
     await checkDeadline(folder, command, masters);
   } finally {

@@ -3,7 +3,7 @@
  * the packed tarball, Bun and Deno into an empty project. Node.js gets the oldest ioredis that the package allows,
  * because the specs cover the newest. The other runtimes get the newest.
  *
- * To choose the runtimes: `npm run check:runtimes -- node bun@1.3`.
+ * To choose the runtimes: `npm run check:runtimes -- node bun@1.5`.
  */
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ import { check, inFolder, run } from './steps.mjs';
 import { install, pack, ROOT } from './tarball.mjs';
 
 /** Of Bun and Deno, these are the oldest version that the README names, and the newest. */
-const RUNTIMES = ['node', 'bun@1.2', 'bun@1', 'deno@2.5', 'deno@2'];
+const RUNTIMES = ['node', 'bun@1.5.0', 'bun@1', 'deno@2.9.0', 'deno@2'];
 
 const PROGRAMS = ['contract.mjs', 'stuckService.mjs'];
 

@@ -28,12 +28,6 @@ describe('Describing', () => {
     });
   }
 
-  it('a lock on Bun shows only its class, because early versions cannot format it otherwise', () => {
-    sandbox.define(process.versions, 'bun', '1.2.0');
-
-    expect(inspect(lock)).to.equal('RedisLock {}');
-  });
-
   it('a subclass for a log shows its fields', () => {
     class Service extends RedisLock {
       readonly region = 'north';

@@ -7,10 +7,10 @@ import { SocketConnector } from '../../../lib/master/connection/SocketConnector'
 import { busyClockMs } from '../../../lib/runtime/loadClocks';
 import { afterPendingIo } from '../../../lib/runtime/Timer';
 
-for (const [runtime, turns, busyMs, sharesBuffer] of [
-  ['Node.js', 1, 0, true],
-  ['Bun', 2, 1_000, false],
-  ['Deno', 64, 1_000, false],
+for (const [runtime, turns, busyMs] of [
+  ['Node.js', 1, 0],
+  ['Bun', 2, 1_000],
+  ['Deno', 64, 1_000],
 ] as const) {
   describe(`On ${runtime}`, () => {
     const sandbox = createSandbox();
@@ -41,11 +41,11 @@ for (const [runtime, turns, busyMs, sharesBuffer] of [
       expect(callback.callCount).to.equal(1);
     });
 
-    it(`a socket without TLS reads into ${sharesBuffer ? 'the shared buffer' : 'its own buffers'}`, async () => {
+    it('a socket without TLS reads into the shared buffer', async () => {
       const connect = sandbox.stub(net, 'connect').returns(new net.Socket().destroy());
       await new SocketConnector({ host: '127.0.0.1', port: 1 }).connect();
 
-      expect(connect.calledOnceWith(sandbox.match.has('onread'))).to.equal(sharesBuffer);
+      expect(connect.calledOnceWith(sandbox.match.has('onread'))).to.equal(true);
     });
 
     it(`the busy clock counts ${busyMs} ms of a second without CPU time`, () => {
