@@ -95,7 +95,7 @@ export function findPermits(session: Session, name: string, readings: Readings):
     for (const { key, token, ttlMs } of permits) {
       const permit = permitNumberOf(key) ?? 0;
       const reply = { master, tokens: [{ token, remainingMs: ttlMs }] };
-      repliesByPermit.set(permit, [...(repliesByPermit.get(permit) ?? []), reply]);
+      repliesByPermit.getOrInsert(permit, []).push(reply);
     }
   }
   return [...repliesByPermit]

@@ -1,5 +1,4 @@
 /** The exit codes that `redlock` uses for its own failures. Scripts depend on them, so they must not change. */
-import { constants } from 'node:os';
 
 /** 64 to 75 follow `sysexits.h`, and 126 and 127 follow the shell. Otherwise `run` exits with the code of its job. */
 export const ExitCode = {
@@ -17,9 +16,6 @@ export const ExitCode = {
   /** What a shell reports after SIGPIPE. It cannot be derived from that signal's number, because Windows has none. */
   closedPipe: 141,
 } as const;
-
-/** The exit code that a shell reports for a process that was terminated by this signal. */
-export const exitCodeForSignal = (signal: NodeJS.Signals): number => 128 + constants.signals[signal];
 
 /** The command line or the configuration file is invalid. The message says what to write instead. */
 export class UsageError extends Error {

@@ -2,9 +2,10 @@
 import { closeSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isatty } from 'node:tty';
+import { convertProcessSignalToExitCode } from 'node:util';
 import { isLockError, RedisLock } from '..';
 import { parseCommandLine } from './commandLine';
-import { ExitCode, exitCodeForSignal, UsageError } from './exitCodes';
+import { ExitCode, UsageError } from './exitCodes';
 import { helpText } from './help';
 import { flushLog, log } from './log';
 import { run } from './run';
@@ -87,7 +88,7 @@ async function exit(outcome: Outcome): Promise<never> {
     process.kill(process.pid, outcome);
   }
   // This is also reached by process 1 of a container, for which the kernel ignores signals that have no handler.
-  process.exit(exitCodeForSignal(outcome));
+  process.exit(convertProcessSignalToExitCode(outcome));
 }
 
 export function runCommand(): void {

@@ -36,7 +36,7 @@ export function isRefusal<Code extends ErrorCode = ErrorCode>(
 /** Call this for the error of a call whose callback has not started. A mistake of the caller is no refusal. */
 export function markAsRefusal<T>(error: T): T {
   if (isLockError(error, 'LOCK_TIMEOUT', 'NO_QUORUM', 'NOT_A_MASTER', 'CLOSED', 'NOT_OPENED', 'STOPPED'))
-    refusals.set(error, refusals.get(error) ?? true);
+    refusals.getOrInsert(error, true);
   return error;
 }
 

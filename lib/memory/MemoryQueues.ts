@@ -72,9 +72,8 @@ export class MemoryQueues {
   /** Adds a waiter or refreshes its entry. Returns the number of waiters ahead of it, or -1 if it must poll. */
   enqueue(key: string, { waiterId, startedMs, queueTtlMs }: WaitingCaller): number {
     const lockName = lockNameOf(key);
-    const queue = this.#queues.get(lockName) ?? new Map<string, QueuedWaiter>();
+    const queue = this.#queues.getOrInsertComputed(lockName, () => new Map());
     queue.set(waiterId, { waiterId, startedMs, keepaliveExpiryMs: performance.now() + queueTtlMs });
-    this.#queues.set(lockName, queue);
     this.#lists.delete(keepaliveName(key, waiterId));
 
     const waiterIds = this.waitersOf(lockName).map((waiter) => waiter.waiterId);

@@ -1,11 +1,10 @@
 /** Helpers for decoding replies. A proxy or an incompatible server may send anything, so no type is taken on trust. */
 
-import { types } from 'node:util';
 import { isDenial, MasterError } from './errors';
 
 /** Whether ioredis created this error from an error reply, as opposed to a connection failure. */
 export function isErrorReply(error: unknown): error is Error {
-  return types.isNativeError(error) && error.name === 'ReplyError';
+  return Error.isError(error) && error.name === 'ReplyError';
 }
 
 /** How many characters of an unexpected string reply are quoted in an error. */

@@ -90,8 +90,7 @@ export class Stragglers {
   #meetHolder({ address, vote }: MasterVote): number {
     if (vote?.kind !== 'taken' || vote.holderId === null) return Infinity;
     const holder = `${address} ${vote.holderId}`;
-    const metMs = this.#firstMetMs.get(holder) ?? performance.now();
-    this.#firstMetMs.set(holder, metMs);
+    const metMs = this.#firstMetMs.getOrInsert(holder, performance.now());
     const [oldest = ''] = this.#firstMetMs.keys();
     if (this.#firstMetMs.size > MAX_REMEMBERED_HOLDERS) this.#firstMetMs.delete(oldest);
     return metMs;

@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
-import { constants } from 'node:os';
 import { join } from 'node:path';
+import { convertProcessSignalToExitCode } from 'node:util';
 import { onProcessExit } from './onProcessExit';
 import type { Master } from './Master';
 import { bundle } from './typescript';
@@ -64,7 +64,7 @@ export function useCommand(
     child.stdout.setEncoding('utf8').on('data', (text: string) => (printed.output += text));
     child.stderr.setEncoding('utf8').on('data', (text: string) => (printed.errors += text));
     const exitCodeOf = (code: number | null, signal: NodeJS.Signals | null): number | null =>
-      signal === null ? code : 128 + constants.signals[signal];
+      signal === null ? code : convertProcessSignalToExitCode(signal);
     const exited = new Promise<number | null>((resolve) => {
       child.once('exit', (code, signal) => resolve(exitCodeOf(code, signal)));
     });

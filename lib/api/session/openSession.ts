@@ -1,5 +1,4 @@
 /** One opening (see `Lifecycle.ts`): resolves the configured masters, connects to them, and creates the session. */
-import { types } from 'node:util';
 import type { ApplicationException } from 'pip-services4-commons-node';
 import type { LockConfig } from '../../config/LockConfig';
 import { quorumSize } from '../../config/LockOptions';
@@ -111,5 +110,5 @@ export async function openSession(request: OpenRequest): Promise<Session> {
  * A discovery service may throw an exception from another copy of the package, which `instanceof` would not recognize.
  */
 function isException(error: unknown): error is ApplicationException {
-  return types.isNativeError(error) && typeof (error as Partial<ApplicationException>).withTraceId === 'function';
+  return Error.isError(error) && typeof (error as Partial<ApplicationException>).withTraceId === 'function';
 }

@@ -1,6 +1,7 @@
 /** The order of a shutdown, its signals and its deadline. */
 import { setMaxListeners } from 'node:events';
 import type { Server } from 'node:http';
+import { convertProcessSignalToExitCode } from 'node:util';
 import { isMainThread } from 'node:worker_threads';
 import { abortLeasesForExit } from '../../api/addOns';
 import type { Lock } from '../../api/Lock';
@@ -19,9 +20,6 @@ const DEFAULT_DEADLINE_MS = 25_000;
 
 /** Under npm, one Ctrl+C arrives twice. A SIGINT within this time of the first signal is taken for such a copy. */
 const DOUBLED_SIGNAL_MS = 1_000;
-
-/** 128 plus the number of the signal, which is what a shell reports for a process that the signal has ended. */
-const INTERRUPTED_CODES = { SIGINT: 130, SIGTERM: 143 };
 
 interface Step {
   /** What the messages call it. */
@@ -84,12 +82,12 @@ export class Shutdown {
     this.#cleanUps.unshift({ name: 'cleanUp', run });
   }
 
-  #begin(signal: keyof typeof INTERRUPTED_CODES): void {
+  #begin(signal: NodeJS.Signals): void {
     if (this.#state !== 'serving') return;
     this.#state = 'stopping';
     // If a step blocks the event loop, the copy of the signal must still be read before this timer fires.
     stallSafeTimer(DOUBLED_SIGNAL_MS, () => (this.#state = 'interruptible'));
-    void this.#shutDown(this.#deadlineMs, INTERRUPTED_CODES[signal]);
+    void this.#shutDown(this.#deadlineMs, convertProcessSignalToExitCode(signal));
   }
 
   async #shutDown(deadlineMs: number, interruptedCode: number): Promise<void> {
