@@ -72,7 +72,8 @@ export function chooseCredentials(
   throw configError(
     path,
     'has a username but no password. ' +
-      'Add the password (in a URI, use redis://user:password@host or redis://:password@host)',
+      'Add the password (in a URI, use redis://user:password@host or redis://:password@host), ' +
+      'or remove the username if the server has no password',
   );
 }
 
