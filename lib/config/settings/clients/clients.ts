@@ -1,7 +1,8 @@
 /**
  * Lets an application pass its own Redis client instead of an address. The lock copies the client's settings.
  *
- * Applications choose the versions of their clients, so check these undocumented members in each new one:
+ * Applications choose the versions of their clients, so `spec/features/internals` and `spec/features/drop-in` check
+ * these undocumented members in each one:
  *
  * - `redis` 4 and later: `_options` (`clientSettings`, `compat/sharedLocks`), `_mgr` (`clientSettings`), `_clientId`
  *   (`ClientLocation`), and `_self` and the factory of leases (`sentinelClient`).
