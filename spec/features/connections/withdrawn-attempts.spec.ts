@@ -35,8 +35,7 @@ describe('A master whose connection is replaced between an acquire and its relea
     afterAcquire?: () => void,
   ): Promise<void> {
     await untilReady(lock);
-    let resume = (): void => {};
-    const resumed = new Promise<void>((resolve) => (resume = resolve));
+    const { promise: resumed, resolve: resume } = Promise.withResolvers<void>();
     const handshake = sandbox.stub(Handshake.prototype, 'run');
     handshake.callsFake(async function (this: Handshake, ...args) {
       await resumed;

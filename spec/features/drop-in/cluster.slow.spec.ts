@@ -433,8 +433,7 @@ describe('Redlock on a Redis Cluster, next to hosts that run the redlock package
       const client = connect();
       const redlock = new Redlock([client], { ...PATIENT, options: { logger: { warn: () => {} } } });
       const send = client.eval.bind(client) as (...args: unknown[]) => Promise<unknown>;
-      let finish = (): void => {};
-      const finished = new Promise<void>((resolve) => (finish = resolve));
+      const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
       const running = new Set<string>();
       let healthyWrites = 0;
       const evalOrHang = async (...args: unknown[]): Promise<unknown> => {

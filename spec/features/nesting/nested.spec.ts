@@ -76,8 +76,7 @@ describe('A mutex call inside withLock', () => {
 
   it('acquires as usual if it runs after the enclosing withLock has returned', async () => {
     const key = create().mutex('key');
-    let proceed = (): void => {};
-    const released = new Promise<void>((resolve) => (proceed = resolve));
+    const { promise: released, resolve: proceed } = Promise.withResolvers<void>();
     const { later } = await key.withLock(async () => ({ later: released.then(() => key.withLock(callback)) }));
     proceed();
 
@@ -163,8 +162,7 @@ describe('A mutex call inside withLock', () => {
     it('loses the lock when the enclosing callback returns, before anyone else can get it', async () => {
       const key = create().mutex('key', { reentrant: true });
       const { inner } = await key.withLock(async (outer) => {
-        let begin = (): void => {};
-        const started = new Promise<void>((resolve) => (begin = resolve));
+        const { promise: started, resolve: begin } = Promise.withResolvers<void>();
         const lost = key.withLock(({ signal }) => {
           begin();
           return new Promise((resolve) => signal.addEventListener('abort', () => resolve(outer.isValid())));

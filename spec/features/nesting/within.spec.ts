@@ -146,8 +146,7 @@ describe('A call within a lease', () => {
     for (const options of [{}, { reentrant: true }]) {
       const lock = await open();
       const key = lock.mutex('key', options);
-      let begin = (): void => {};
-      const closing = new Promise<void>((resolve) => (begin = resolve));
+      const { promise: closing, resolve: begin } = Promise.withResolvers<void>();
       const result = key.withLock(async (lease) => {
         await closing;
         return key.withLock(callback, 'reentrant' in options ? {} : { within: lease });
@@ -164,11 +163,11 @@ describe('A call within a lease', () => {
   describe('runs its callback', () => {
     /** Starts a callback that runs until `end` is called. */
     const startLong = async (begin: (callback: () => Promise<void>) => Promise<void>) => {
-      let [end, onStart] = [(): void => {}, (): void => {}];
-      const started = new Promise<void>((resolve) => (onStart = resolve));
+      const { promise: started, resolve: onStart } = Promise.withResolvers<void>();
+      const { promise: ended, resolve: end } = Promise.withResolvers<void>();
       const done = begin(() => {
         onStart();
-        return new Promise((resolve) => (end = resolve));
+        return ended;
       });
       await started;
       return { done, end };

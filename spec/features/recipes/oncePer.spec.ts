@@ -107,8 +107,7 @@ describe('A job that runs once per period', () => {
   const startJob = async (options: { retry?: boolean } = {}) => {
     const lock = locks.create({ connections: addressesOf(masters) });
     let end: (error?: Error) => void = () => {};
-    let onStart = (): void => {};
-    const started = new Promise<void>((resolve) => (onStart = resolve));
+    const { promise: started, resolve: onStart } = Promise.withResolvers<void>();
     const callback = ({ signal }: Lease): Promise<number> => {
       signal.addEventListener('abort', () => end(signal.reason as Error));
       onStart();

@@ -98,8 +98,7 @@ describe('A job with retry whose success cannot be recorded', () => {
 
   it('warns that it may run again, but not for every key', async () => {
     const lock = await open();
-    let end = (): void => {};
-    const ended = new Promise<void>((resolve) => (end = resolve));
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
     let startedCount = 0;
     const work = (): Promise<void> => ((startedCount += 1), ended);
     const results = ['messages/1', 'messages/2'].map((key) => run(lock.mutex(key, { ttl: 3_000 }), work));

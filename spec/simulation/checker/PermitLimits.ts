@@ -25,8 +25,8 @@ export class PermitLimits {
 
   /** Records that the lease's number is in use, and returns the limit that applies while the lease is valid. */
   #observe(held: HeldLease, nowMs: number): number {
-    const lastUsedMs = this.#lastUsedMs.get(nameOf(held)) ?? new Map<number, number>();
-    this.#lastUsedMs.set(nameOf(held), lastUsedMs.set(Number(held.lockKind), nowMs));
+    const lastUsedMs = this.#lastUsedMs.getOrInsertComputed(nameOf(held), () => new Map());
+    lastUsedMs.set(Number(held.lockKind), nowMs);
     const inUse = [...lastUsedMs].filter(([, usedMs]) => nowMs - usedMs <= HAND_OFF_MS).map(([count]) => count);
     const limit = this.#limits.get(held) ?? Math.max(...inUse);
     this.#limits.set(held, limit);

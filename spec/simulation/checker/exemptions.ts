@@ -40,8 +40,7 @@ export class FailoverExemption {
   observe(masters: MasterSet): void {
     for (const voter of masters.voters) {
       if (!this.#awaitsAdmission(masters, voter) || !masters.isAdmitted(voter)) continue;
-      const takeoversMs = this.#admittedTakeoversMs.get(masters) ?? new Map<Voter, number>();
-      this.#admittedTakeoversMs.set(masters, takeoversMs.set(voter, voter.server.tookOverMs));
+      this.#admittedTakeoversMs.getOrInsertComputed(masters, () => new Map()).set(voter, voter.server.tookOverMs);
     }
   }
 

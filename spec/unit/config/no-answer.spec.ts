@@ -12,14 +12,7 @@ import { useWording } from '../../support/wording';
 const expectWording = useWording(__filename);
 
 /** A lookup result that the spec settles after the lock has given up. */
-class DeferredResult {
-  answer!: (value: unknown) => void;
-  fail!: (error: Error) => void;
-  readonly promise = new Promise<unknown>((resolve, reject) => {
-    this.answer = resolve;
-    this.fail = reject;
-  });
-}
+type DeferredResult = PromiseWithResolvers<unknown>;
 
 describe('Opening a lock without a response', () => {
   const sandbox = createSandbox();
@@ -69,11 +62,11 @@ describe('Opening a lock without a response', () => {
 
   for (const [source, config] of cases) {
     for (const [title, settle] of [
-      ['a late result', (late: DeferredResult) => late.answer([{ host: 'b' }])],
-      ['a late failure', (late: DeferredResult) => late.fail(new Error('too late'))],
+      ['a late result', (late: DeferredResult) => late.resolve([{ host: 'b' }])],
+      ['a late failure', (late: DeferredResult) => late.reject(new Error('too late'))],
     ] as const) {
       it(`${source} fails after 10 s, and ${title} has no effect`, async () => {
-        const late = new DeferredResult();
+        const late = Promise.withResolvers();
         const { lock, opened } = openWith(late, config(late));
         const thrown = thrownBy(opened, ConfigException, 'BAD_CONNECTION');
         await clock.tickAsync(9_999);
@@ -90,7 +83,7 @@ describe('Opening a lock without a response', () => {
     }
 
     it(`${source} waits for connect_timeout when that is longer`, async () => {
-      const late = new DeferredResult();
+      const late = Promise.withResolvers();
       const { opened } = openWith(late, { ...(config(late) as object), options: { connect_timeout: 30_000 } });
       const thrown = thrownBy(opened, ConfigException, 'BAD_CONNECTION');
       await clock.tickAsync(29_999);
@@ -100,7 +93,7 @@ describe('Opening a lock without a response', () => {
     });
 
     it(`${source} leaves no timer when the lock closes meanwhile`, async () => {
-      const late = new DeferredResult();
+      const late = Promise.withResolvers();
       const { lock, opened } = openWith(late, config(late));
       const outcome = opened.catch((error: unknown) => error);
       await clock.tickAsync(0);

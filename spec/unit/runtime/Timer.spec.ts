@@ -68,8 +68,8 @@ describe('Timer', () => {
 
   it('lets pending I/O be processed before settlesWithin times out, because the reply may have arrived during a stall', async () => {
     const clock = replace({ toFake: ['setTimeout', 'clearTimeout'] });
-    let answer = (): void => {};
-    const answered = settlesWithin(new Promise<void>((resolve) => (answer = resolve)), 50);
+    const { promise: reply, resolve: answer } = Promise.withResolvers<void>();
+    const answered = settlesWithin(reply, 50);
     const unanswered = settlesWithin(new Promise(nothing), 50);
     clock.tick(50);
     answer();

@@ -68,8 +68,7 @@ describe('withTimeout', () => {
 
   it('needs one listener for many calls with the same signal, and removes it afterwards', async () => {
     const { signal } = new AbortController();
-    let resolve = (): void => {};
-    const promise = new Promise<void>((settle) => (resolve = settle));
+    const { promise, resolve } = Promise.withResolvers<void>();
     const calls = Array.from({ length: 20 }, () => withTimeout(promise, Infinity, signal, Error));
     const during = getEventListeners(signal, 'abort').length;
     resolve();

@@ -95,11 +95,11 @@ describe('The loss of a lock', () => {
 
     it('is not verified again while a verification waits, which does not hold up the renewals either', async () => {
       const verifyLost = sandbox.stub(Rounds.prototype, 'verifyLost');
-      let finish = (): void => {};
-      verifyLost.returns(new Promise((resolve) => (finish = () => resolve(false))));
+      const verification = Promise.withResolvers<boolean>();
+      verifyLost.returns(verification.promise);
       const lease = await holdExtended((await open()).mutex('key'));
       await masters.advance(GUARD_MS);
-      finish();
+      verification.resolve(false);
 
       expect([verifyLost.callCount, lease.isValid()]).to.eql([1, true]);
     });
