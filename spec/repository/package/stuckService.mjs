@@ -15,8 +15,9 @@ const take = (key) => lock.mutex(key, { timeout: 20_000 }).acquire();
 const leases = [await take('deadline/export'), await take('deadline/silent')];
 const { signal } = leases[0];
 
-// The child reads from a pipe that closes with this process, so it ends even if it gets no signal.
-const script = 'echo working; read line; echo survived';
+// The child reads from a pipe that closes with this process, so it ends even if it gets no signal. It then pauses,
+// because Deno closes that pipe before it stops the child.
+const script = 'echo working; read line; sleep 1; echo survived';
 spawn('sh', ['-c', script], { signal, stdio: ['pipe', 'inherit', 'inherit'] }).on('error', () => {});
 signal.addEventListener('abort', () => {
   for (const lease of leases) void lease.release();
