@@ -24,6 +24,8 @@ describe('A call that meets a callback of its own process', () => {
   for (const [name, create] of Object.entries(CALLS)) {
     it(`takes no stack trace in ${name}, if no callback has started it`, async () => {
       const call = create(lock);
+      // A finished callback must not leave its mark on its caller.
+      await call(async () => 0);
       const [started, finished] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()];
       const first = call(() => {
         started.resolve();
