@@ -60,21 +60,29 @@ export class LeaseStop {
     return (this.isNoticed = this.firedSignal !== undefined);
   }
 
-  /**
-   * Call this when the work has returned. It returns the signal that may have ended the work early, or null. The first
-   * answer stands, so that a stop does not fail a job whose success is being recorded.
-   */
+  /** Call this when the work has returned. It returns the signal that may have ended the work early, or null. */
   findInterruption(): AbortSignal | null {
-    if (this.interruption !== undefined) return this.interruption;
-    this.interruption = this.heeders.size > 0 && !this.isCleanUp ? (this.firedSignal ?? null) : null;
-    if (this.interruption !== null) for (const parent of this.parents) parent.notice();
-    return this.interruption;
+    const signal = this.decide();
+    if (signal !== null) for (const parent of this.parents) parent.notice();
+    return signal;
   }
 
-  /** A stop signal may last as long as the process. It must not keep an ended lease in memory, or fire its signal. */
+  /**
+   * A stop signal may last as long as the process. It must not keep an ended lease in memory, or fire its signal. This
+   * reads the stop signals, which can run their listeners, so the lease must have changed its state first.
+   */
   end(): void {
     this.disconnect?.();
+    // A callback may release its own lease before it returns.
+    this.decide();
     this.signals = [];
     for (const parent of this.parents) parent.forget(this);
+  }
+
+  /** The first answer stands, so that a stop does not fail a job whose success is being recorded. */
+  private decide(): AbortSignal | null {
+    if (this.interruption === undefined)
+      this.interruption = this.heeders.size > 0 && !this.isCleanUp ? (this.firedSignal ?? null) : null;
+    return this.interruption;
   }
 }

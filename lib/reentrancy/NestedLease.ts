@@ -167,8 +167,8 @@ export class NestedLease implements Lease {
           this.keys,
           `the enclosing call has ${parentError === undefined ? 'released' : 'lost'} it`,
         );
-    this.#unsubscribe();
     this.#error ??= parentError === undefined ? error : error.withCause(parentError);
+    this.#unsubscribe();
     this.#controller.abort(this.#error);
     return this;
   }

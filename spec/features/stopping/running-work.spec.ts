@@ -42,6 +42,16 @@ for (const size of [1, 3]) {
         expect([(await lock.inspect('key')).isHeld, (await lock.inspect('other')).isHeld]).to.eql([false, false]);
       });
 
+      it('throws STOPPED if the stopped callback releases its lease itself', async () => {
+        const work = async (lease: Lease): Promise<string> => {
+          const result = stopHalfway(lease);
+          await lease.release();
+          return result;
+        };
+
+        await expectStopped(mutex.withLock(work), 'half');
+      });
+
       it('returns the result of a callback that has never asked for its signal', async () => {
         expect(await mutex.withLock(() => (stop.abort(reason), 'all'))).to.equal('all');
       });
