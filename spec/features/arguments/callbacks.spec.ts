@@ -99,6 +99,18 @@ describe('The callback of', () => {
       });
     }
 
+    it(`${name} is refused if it returns an Observable, but not a result with only one of its methods`, async () => {
+      const returning = (result: object): Callback => (() => result) as Callback;
+      const [pipe, subscribe] = [spy(), spy()];
+      const refused = run('key', returning({ pipe, subscribe }));
+
+      expect((await thrownBy(refused, ConfigException, 'BAD_OPTION')).message).to.include('lastValueFrom');
+      await run('stream', returning({ pipe }));
+      await run('store', returning({ subscribe }));
+      await run('client', returning(new Proxy({}, { get: (_, member) => (member === 'then' ? undefined : pipe) })));
+      expect([pipe.callCount, subscribe.callCount]).to.eql([0, 0]);
+    });
+
     if (!isReentrant) continue;
     it(`${name} lets a lazy query that it returns re-enter the lock`, async () => {
       const { read } = lock.readWriteLock('key', REENTRANT);

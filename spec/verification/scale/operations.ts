@@ -72,6 +72,13 @@ async function nest(count: number, mutex: Locker, passesLease: boolean, outer: L
   return await mutex.withLock(callback, { within: passesLease ? outer : null });
 }
 
+/** Re-enters the mutexes in turn, and lets each level follow the signal of the one around it. */
+async function nestWithSignals(count: number, mutexes: readonly Locker[], outer?: Lease): Promise<unknown> {
+  const callback = (lease: Lease): unknown =>
+    lease.signal.aborted || count === 1 || nestWithSignals(count - 1, mutexes, lease);
+  return await mutexes[count % mutexes.length]?.withLock(callback, { within: outer, stopOn: outer?.signal });
+}
+
 /** Closes a new instance that has `count` holders, with one waiter behind each. */
 async function closeBusyLock(count: number, drain: number, afterwards: (lock: RedisLock, index: number) => unknown) {
   const lock = new RedisLock('memory://closing', OPTIONS);
@@ -216,6 +223,8 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   'levels of a reentrant mutex': (count, { lock }) => nest(count, lock.mutex('key', { reentrant: true }), false),
 
   'levels of calls with `within`': (count, { lock }) => nest(count, lock.mutex('key'), true),
+
+  'levels of calls with the outer signal as `stopOn`': (count, { lock }) => nestWithSignals(count, [lock.mutex('key')]),
 
   'levels of nested leases that expire': async (count, { lock }) => {
     const mutex = lock.mutex('key', { ttl: 1_000 });

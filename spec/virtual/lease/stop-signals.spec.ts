@@ -33,6 +33,18 @@ describe('A lease with stopOn', () => {
     expect(signal.reason).to.include({ code: 'LOCK_LOST' });
   });
 
+  it('reads the stop signal once for each level of a recursion that re-enters two locks in turn', async () => {
+    const [lock, stop] = [await masters.open(options), new AbortController()];
+    let lease = await masters.run(lock.mutex('key/1', { stopOn: stop.signal }).acquire());
+    for (let depth = 0; depth < 20; depth++)
+      lease = await masters.run(lock.mutex(`key/${depth % 2}`).acquire({ within: lease, stopOn: lease.signal }));
+    let readCount = 0;
+    Object.defineProperty(stop.signal, 'aborted', { get: () => void (readCount += 1) });
+
+    expect(lease.signal.aborted).to.equal(false);
+    expect(readCount).to.be.within(1, 20);
+  });
+
   it('ends the pause of a job during an outage', async () => {
     const [lock, stop] = [await masters.open(options), new AbortController()];
     for (const server of masters.all) server.crash();
