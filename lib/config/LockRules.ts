@@ -5,8 +5,8 @@ export interface LockRules {
   readonly maxTtlMs: number;
   /** Whether a master that evicts keys, or one of several that denies INFO, is refused. Otherwise it gets a warning. */
   readonly refusesUnsafeServers: boolean;
-  /** Whether `close` tells the holders to stop, and warns of the locks that it leaves. */
-  readonly stopsHoldersAtClose: boolean;
+  /** Whether `close` interrupts the holders, and warns of the locks that it leaves. */
+  readonly interruptsHoldersAtClose: boolean;
   /** Whether a lease that its holder has dropped is remembered until it expires. */
   readonly keepsDroppedLeases: boolean;
   /** Whether a TTL below twice `node_timeout` causes a warning on a single master too. */
@@ -21,7 +21,7 @@ export const RULES = Symbol('rules');
 const DEFAULT_RULES: LockRules = Object.freeze({
   maxTtlMs: MAX_TIMER_MS,
   refusesUnsafeServers: true,
-  stopsHoldersAtClose: true,
+  interruptsHoldersAtClose: true,
   keepsDroppedLeases: true,
   warnsOfTimeoutOnSingleMaster: true,
   givesClustersOneVoteEach: false,

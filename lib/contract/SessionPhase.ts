@@ -2,9 +2,9 @@
  * How far `close` has come. It passes through these in order, and skips the ones in the middle if nobody needs them.
  *
  * - `draining`: the holders may finish their work, and only the calls that they need are served.
- * - `stopping`: the holders have been told to stop. They may still make single attempts, but no call may wait.
+ * - `interrupting`: the holders' signals have fired. They may still make single attempts, but no call may wait.
  */
-export type SessionPhase = 'open' | 'draining' | 'stopping' | 'closed';
+export type SessionPhase = 'open' | 'draining' | 'interrupting' | 'closed';
 
 /** Whether `close` is waiting for the current holders. */
-export const awaitsHolders = (phase: SessionPhase): boolean => phase === 'draining' || phase === 'stopping';
+export const awaitsHolders = (phase: SessionPhase): boolean => phase === 'draining' || phase === 'interrupting';

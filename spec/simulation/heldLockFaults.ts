@@ -46,7 +46,7 @@ export const HELD_LOCK_FAULTS: readonly DeliberateFault[] = [
     leadsTo: ['retained key'],
     steps: [acquire(0), { afterMs: 100, kind: 'close', client: 0, ms: 5000 }, later(1000, acquire(1))],
     inject: () =>
-      replace(QuorumLease.prototype, 'tellToStop', function (this: QuorumLease) {
+      replace(QuorumLease.prototype, 'interrupt', function (this: QuorumLease) {
         void this.release();
       }),
   },

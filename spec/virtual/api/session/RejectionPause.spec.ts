@@ -1,7 +1,7 @@
 import { expect } from 'chai';
 import { type SinonSpy, spy } from 'sinon';
 import { Context, type RedisLock } from '../../../../lib';
-import { MAX_REFUSED_BACKOFF_MS } from '../../../../lib/runtime/Backoff';
+import { MAX_REJECTED_BACKOFF_MS } from '../../../../lib/runtime/Backoff';
 import { GUARD_MS, useVirtualMasters } from '../../../support/virtualMasters';
 
 const QUIET = { logger: { warn() {}, error() {} } };
@@ -51,7 +51,7 @@ describe('A lock whose only server is refused for its settings', () => {
     masters.at(0).evictionPolicy = 'noeviction';
     expect(await attempt()).to.include({ code: 'NO_QUORUM' });
 
-    await masters.advance(MAX_REFUSED_BACKOFF_MS);
+    await masters.advance(MAX_REJECTED_BACKOFF_MS);
     expect(await attempt()).to.equal(true);
   });
 

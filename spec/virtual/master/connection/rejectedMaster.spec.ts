@@ -1,6 +1,6 @@
 import { expect } from 'chai';
 import { spy } from 'sinon';
-import { MAX_REFUSED_BACKOFF_MS } from '../../../../lib/runtime/Backoff';
+import { MAX_REJECTED_BACKOFF_MS } from '../../../../lib/runtime/Backoff';
 import { statesOf } from '../../../support/admission';
 import { SETTLING_MS, useVirtualMasters } from '../../../support/virtualMasters';
 
@@ -18,7 +18,7 @@ describe('One of three masters that denies INFO', () => {
     expect(accept.callCount).to.be.within(8, 25);
 
     server.rights.set('default', 'info', true);
-    await masters.advanceUntil(() => statesOf(lock)[2] === 'ready', MAX_REFUSED_BACKOFF_MS + SETTLING_MS);
+    await masters.advanceUntil(() => statesOf(lock)[2] === 'ready', MAX_REJECTED_BACKOFF_MS + SETTLING_MS);
   });
 
   it('is reconnected soon if it does so only for a moment after a long outage', async () => {
