@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Master } from '../support/Master';
-import type { Library } from './messages';
+import type { Competitor } from './messages';
 import { type Client, openClient } from './waiting';
 
 const CLIENTS = 50;
@@ -16,13 +16,13 @@ const IDLE_MS = 2000;
 
 export class Fleet {
   private constructor(
-    readonly name: Library,
+    readonly name: Competitor,
     private readonly masters: readonly Master[],
     private readonly clients: readonly Client[],
   ) {}
 
   /** @param masters must serve nobody else, because all of their CPU time is counted */
-  static async open(name: Library, masters: readonly Master[], version?: string): Promise<Fleet> {
+  static async open(name: Competitor, masters: readonly Master[], version?: string): Promise<Fleet> {
     const open = (): Promise<Client> => openClient(name, masters, version);
     // The first client sets up the new masters, so that the others do not compete to do that.
     return new Fleet(name, masters, [await open(), ...(await Promise.all(Array.from({ length: CLIENTS - 1 }, open)))]);

@@ -6,17 +6,18 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { Child } from '../support/Child';
+import { QUIET } from '../support/typescript';
 import { type Endpoint, endpointsOf } from './Endpoint';
 import { LANES } from './measure';
-import type { ServiceSide } from './messages';
+import type { Competitor } from './messages';
 
 const REQUEST = 'GET / HTTP/1.1\r\nHost: bench\r\n\r\n';
 
 /** The CPU time of a request keeps falling for thousands of requests, while the JIT optimizes the code. */
-const WARM_UP_REQUESTS = 16_000;
+const WARM_UP_REQUESTS = 30_000;
 
 export interface ServiceSettings {
-  readonly name: ServiceSide;
+  readonly name: Competitor;
   readonly masters: readonly Endpoint[];
   /** The directory of another version of this library. */
   readonly version?: string;
@@ -24,7 +25,7 @@ export interface ServiceSettings {
 
 export class ServiceProcess {
   private constructor(
-    readonly name: ServiceSide,
+    readonly name: Competitor,
     private readonly child: Child<'cpu'>,
     private readonly sockets: readonly Socket[],
   ) {}
@@ -32,7 +33,9 @@ export class ServiceProcess {
   /** Starts the service, connects to it, and warms it up. */
   static async start(settings: ServiceSettings, warmUpRequests = WARM_UP_REQUESTS): Promise<ServiceProcess> {
     const argument = JSON.stringify({ ...settings, masters: endpointsOf(settings.masters) });
-    const child = new Child<'cpu'>(join(__dirname, 'serviceWorker.ts'), [argument]);
+    // A service rests while the others warm up. V8 would shrink its heap after 30 s, which undoes its own warm-up.
+    const execArgv = [QUIET, '--no-memory-reducer'];
+    const child = new Child<'cpu'>(join(__dirname, 'serviceWorker.ts'), [argument], { execArgv });
     const port = await child.nextMessage<number>();
     const sockets = Array.from({ length: LANES }, () => connect({ host: '127.0.0.1', port, noDelay: true }));
     await Promise.all(sockets.map((socket) => once(socket, 'connect')));
@@ -79,7 +82,7 @@ export class ServiceProcess {
 
 /** Gives a measurement a new service for each side, and stops them afterwards. */
 export async function withServices(
-  names: readonly ServiceSide[],
+  names: readonly Competitor[],
   masters: readonly Endpoint[],
   measure: (services: readonly ServiceProcess[]) => Promise<void>,
 ): Promise<void> {

@@ -1,9 +1,9 @@
 import { expect } from 'chai';
-import type { ServiceSide } from './messages';
+import type { Competitor } from './messages';
 import { SummaryTable } from './SummaryTable';
 
 describe("The benchmark's table", () => {
-  type Scores = Partial<Record<ServiceSide, number>>;
+  type Scores = Partial<Record<Competitor, number>>;
 
   /** The cells for the two peers, if this library scores 100 in each run, and the other sides as given. */
   function ratioCells(scenario: Parameters<SummaryTable['record']>[0], ...runs: readonly Scores[]): readonly string[] {
@@ -38,11 +38,12 @@ describe("The benchmark's table", () => {
 
   it("compares a rate with each peer's higher one, and marks that of an auto-pipelined side", () => {
     expect(ratioCells('busyProduction', BOTH_CONFIGURATIONS)).to.eql(['0.8', '0.5†']);
+    expect(ratioCells('busyKeyServed', BOTH_CONFIGURATIONS)).to.eql(['0.8', '0.5†']);
   });
 
-  it("compares CPU time with each peer's lower one", () => {
+  it("compares a time with each peer's lower one", () => {
     expect(ratioCells('busyServiceCpu', BOTH_CONFIGURATIONS)).to.eql(['2.0†', '2.5']);
-    expect(ratioCells('networkServiceCpu', BOTH_CONFIGURATIONS)).to.eql(['2.0†', '2.5']);
+    expect(ratioCells('busyKeyMeanWait', BOTH_CONFIGURATIONS)).to.eql(['2.0†', '2.5']);
   });
 
   it('chooses one configuration for all runs, by its median', () => {

@@ -1,6 +1,6 @@
 /** Collects the results of the summary's runs, and formats them as a table for docs/speed.md. */
 import { FEW_LANES, type Figures, LANES, median, ratioOf } from './measure';
-import { AUTO_PIPELINED, type Peer, type ServiceSide } from './messages';
+import { AUTO_PIPELINED, type Peer, type Competitor } from './messages';
 
 /** The title of each scenario, in the order of the table. */
 const TITLES = {
@@ -11,6 +11,8 @@ const TITLES = {
   lightService: `HTTP requests per second, ${FEW_LANES} in flight, loopback`,
   busyProduction: `HTTP requests per second, ${LANES} in flight, TLS and disk`,
   lightProduction: `HTTP requests per second, ${FEW_LANES} in flight, TLS and disk`,
+  busyOrdinaryDisk: `HTTP requests per second, ${LANES} in flight, TLS and an fsync of 1 ms`,
+  lightOrdinaryDisk: `HTTP requests per second, ${FEW_LANES} in flight, TLS and an fsync of 1 ms`,
   loopbackTime: 'µs per lock, one at a time, loopback',
   networkTime: 'µs per lock, one at a time, network',
   firstLock: 'ms to the first lock of a process, network',
@@ -38,8 +40,8 @@ const TITLES = {
 
 type Scenario = keyof typeof TITLES;
 
-/** The scenarios of the HTTP service in which a lower figure is the better one. The others are rates. */
-const SERVICE_COSTS: readonly string[] = ['busyServiceCpu', 'networkServiceCpu'] satisfies Scenario[];
+/** Whether a lower figure is the better one. The other scenarios measure rates and shares of calls. */
+const isCost = (title: string): boolean => !/^(HTTP requests per second|% of calls)/.test(title);
 
 const HEADINGS = ['Scenario', 'Masters', 'This library', 'Ratio to `redlock`', 'To `redis-semaphore`'];
 const PEERS: readonly Peer[] = ['redlock alone', 'redis-semaphore'];
@@ -68,7 +70,7 @@ export class SummaryTable {
       const results = this.#results.filter((result) => result.scenario === scenario);
       return [...new Set(results.map(({ masters }) => masters))].map((size, index) => {
         const runs = results.filter(({ masters }) => masters === size).map(({ run }) => run);
-        const ratios = PEERS.map((peer) => peerCell(runs, peer, SERVICE_COSTS.includes(scenario)));
+        const ratios = PEERS.map((peer) => peerCell(runs, peer, isCost(title)));
         return [index === 0 ? title : '', String(size), figureCell(runs), ...ratios];
       });
     });
@@ -93,17 +95,17 @@ function formatFigure(value: number): string {
  * The ratio to the better configuration of a peer, or nothing if the peer takes no part in the scenario. One
  * configuration is chosen for all runs, because taking the better one of each run would turn noise into a lead.
  */
-function peerCell(runs: readonly Run[], peer: Peer, isCost: boolean): string {
+function peerCell(runs: readonly Run[], peer: Peer, isLowerBetter: boolean): string {
   const [plain, pipelined] = [ratiosTo(runs, peer), ratiosTo(runs, AUTO_PIPELINED[peer])];
   if (plain.length === 0) return '';
   if (pipelined.length === 0) return formatRatios(plain);
   // The peer's figure is the divisor, so its higher rate gives a lower ratio, and its lower cost a higher one.
-  const isPipelinedBetter = isCost ? median(pipelined) > median(plain) : median(pipelined) < median(plain);
+  const isPipelinedBetter = isLowerBetter ? median(pipelined) > median(plain) : median(pipelined) < median(plain);
   return isPipelinedBetter ? formatRatios(pipelined) + MARK : formatRatios(plain);
 }
 
 /** This library's ratio to a side, in each run that has that side. */
-function ratiosTo(runs: readonly Run[], side: ServiceSide): readonly number[] {
+function ratiosTo(runs: readonly Run[], side: Competitor): readonly number[] {
   return runs
     .filter((run) => run.some(({ name }) => name === side))
     .map((run) => ratioOf(run[0] as Figures, run, side));

@@ -19,7 +19,7 @@ type Options = NonNullable<library.RedisLockConfig['options']>;
  */
 export type Work = (signal: Pick<AbortSignal, 'throwIfAborted'>) => Promise<void>;
 
-type ClientOptions = Pick<RedisOptions, 'enableAutoPipelining'>;
+export type ClientOptions = Pick<RedisOptions, 'enableAutoPipelining'>;
 
 const checkSignal: Work = (signal) => Promise.resolve(signal.throwIfAborted());
 
@@ -151,11 +151,12 @@ export async function dropIn(
 }
 
 /** The `redlock` package by itself, with one ioredis client per master. */
-export function redlockAlone(masters: readonly Endpoint[]): Promise<Contender> {
-  return redlockWith(masters, async (redlock, key) => {
+export function redlockAlone(masters: readonly Endpoint[], options?: ClientOptions): Promise<Contender> {
+  const pair = async (redlock: Redlock, key: string): Promise<void> => {
     const lock = await redlock.acquire([key], TTL_MS);
     await lock.release();
-  });
+  };
+  return redlockWith(masters, pair, options);
 }
 
 /** The `redlock` package, through `using`. */

@@ -6,22 +6,22 @@ import type * as semaphore from 'redis-semaphore';
 import type Redlock from 'redlock';
 import type * as library from '../../lib';
 import type { Endpoint } from './Endpoint';
-import type { Library } from './messages';
+import { clientOptionsOf, type Competitor, libraryOf } from './messages';
 
 const TTL_MS = 10_000;
 
 /** Loads the packages from disk, as an application does. An import would put them into the bundle of this file. */
 const load = createRequire(join(__dirname, '../../package.json'));
 
-async function acquire(side: Library, masters: readonly Endpoint[], key: string): Promise<void> {
+async function acquire(side: Competitor, masters: readonly Endpoint[], key: string): Promise<void> {
   if (side === 'this library') {
     const { RedisLock } = load('./dist') as typeof library;
     await new RedisLock({ connections: [...masters] }).mutex(key, { ttl: TTL_MS }).acquire();
     return;
   }
   const { Redis } = load('ioredis') as typeof ioredis;
-  const connect = (): ioredis.Redis[] => masters.map((master) => new Redis(master));
-  if (side === 'redis-semaphore') {
+  const connect = (): ioredis.Redis[] => masters.map((master) => new Redis({ ...master, ...clientOptionsOf(side) }));
+  if (libraryOf(side) === 'redis-semaphore') {
     const { Mutex, RedlockMutex } = load('redis-semaphore') as typeof semaphore;
     const options = { lockTimeout: TTL_MS };
     const clients = connect();
@@ -37,7 +37,7 @@ async function acquire(side: Library, masters: readonly Endpoint[], key: string)
   }
 }
 
-const [side, masters] = JSON.parse(process.argv[2] ?? '') as [Library, readonly Endpoint[]];
+const [side, masters] = JSON.parse(process.argv[2] ?? '') as [Competitor, readonly Endpoint[]];
 const startedMs = performance.now();
 void acquire(side, masters, `bench:first:${process.pid}`).then(() => {
   process.send?.(performance.now() - startedMs, () => process.exit());

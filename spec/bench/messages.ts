@@ -13,9 +13,23 @@ export const AUTO_PIPELINED = {
   'redis-semaphore': 'redis-semaphore auto-pipelined',
 } as const;
 export type Peer = keyof typeof AUTO_PIPELINED;
-/** Only the HTTP service has enough commands in flight on one connection to gain from auto-pipelining. */
-export const SERVICE_SIDES = [...LIBRARIES, ...Object.values(AUTO_PIPELINED)] as const;
-export type ServiceSide = (typeof SERVICE_SIDES)[number];
+/** Every configuration of every library. */
+export const COMPETITORS = [...LIBRARIES, ...Object.values(AUTO_PIPELINED)] as const;
+export type Competitor = (typeof COMPETITORS)[number];
+
+export function libraryOf(competitor: Competitor): Library {
+  if (competitor === AUTO_PIPELINED['redlock alone']) return 'redlock alone';
+  return competitor === AUTO_PIPELINED['redis-semaphore'] ? 'redis-semaphore' : competitor;
+}
+
+export function competitorsOf(libraries: readonly Library[]): readonly Competitor[] {
+  return COMPETITORS.filter((competitor) => libraries.includes(libraryOf(competitor)));
+}
+
+export function clientOptionsOf(competitor: Competitor): { readonly enableAutoPipelining: boolean } {
+  return { enableAutoPipelining: competitor !== libraryOf(competitor) };
+}
+
 /** The side to which the ratios that are printed during a run refer. */
 export const BASELINE: Side = 'redlock alone';
 
@@ -38,7 +52,7 @@ export type Order =
   /** Closes the previous clients and opens this many new ones, each with its own connections. */
   | {
       readonly kind: 'open';
-      readonly side: Library;
+      readonly side: Competitor;
       readonly clients: number;
       readonly masters: readonly Endpoint[];
       /** The directory of another version of this library. */

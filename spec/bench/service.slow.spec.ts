@@ -1,10 +1,14 @@
+import { spawnSync } from 'node:child_process';
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { spy } from 'sinon';
 import { closeAll, connectAll } from './contenders';
-import { AUTO_PIPELINED, SERVICE_SIDES, type ServiceSide } from './messages';
+import type { Endpoint } from './Endpoint';
+import { AUTO_PIPELINED, COMPETITORS, type Competitor } from './messages';
+import { ordinaryDisk } from './ordinaryDisk';
 import { serviceContender } from './serviceContender';
 import { ServiceProcess } from './ServiceProcess';
+import { openClient } from './waiting';
 import { withProductionMasters } from './withMasters';
 import { useMasters } from '../support/locks';
 import type { Master } from '../support/Master';
@@ -30,7 +34,7 @@ describe("The benchmark's HTTP service", () => {
     }
   });
 
-  async function sendsPipelines(name: ServiceSide): Promise<boolean> {
+  async function sendsPipelines(name: Competitor): Promise<boolean> {
     const contender = await serviceContender({ name, masters });
     const pipeline = spy(Redis.prototype, 'pipeline');
     try {
@@ -49,6 +53,20 @@ describe("The benchmark's HTTP service", () => {
     });
   }
 
+  for (const name of COMPETITORS.filter((each) => each !== 'this library')) {
+    it(`has a waiting client for ${name} that sends pipelines only if its name says so`, async () => {
+      const client = await openClient(name, masters);
+      const pipeline = spy(Redis.prototype, 'pipeline');
+      try {
+        await client.acquire('key', 1_000);
+        expect(pipeline.called).to.equal(name.endsWith('auto-pipelined'));
+      } finally {
+        pipeline.restore();
+        await client.close();
+      }
+    });
+  }
+
   it('reports CPU time that grows with its requests', async () => {
     const service = await ServiceProcess.start({ name: 'redlock alone', masters }, 1);
     try {
@@ -64,7 +82,7 @@ describe("The benchmark's HTTP service", () => {
 });
 
 describe("The benchmark's HTTP service with TLS and disk", () => {
-  for (const name of SERVICE_SIDES) {
+  for (const name of COMPETITORS) {
     it(`locks through the TLS port of masters that write each change to disk, with ${name}`, () =>
       withProductionMasters(2, async (masters) => {
         const service = await ServiceProcess.start({ name, masters, version: bundledVersion() }, 1);
@@ -86,4 +104,24 @@ describe("The benchmark's HTTP service with TLS and disk", () => {
         }
       }));
   }
+});
+
+describe("The benchmark's ordinary disk", () => {
+  const FSYNC_MS = 200;
+
+  it('delays the reply to each write, or is missing without Linux and a C compiler', async () => {
+    const env = ordinaryDisk(FSYNC_MS);
+    expect(env !== null).to.equal(process.platform === 'linux' && spawnSync('cc', ['--version']).status === 0);
+    if (env === null) return;
+    const timeWrite = async (masters: readonly Endpoint[]): Promise<number> => {
+      const clients = await connectAll(masters);
+      const startedMs = performance.now();
+      await clients[0]?.set('key', 'value');
+      const tookMs = performance.now() - startedMs;
+      await closeAll(clients);
+      return tookMs;
+    };
+
+    expect(await withProductionMasters(1, timeWrite, env)).to.be.at.least(FSYNC_MS);
+  });
 });

@@ -1,7 +1,7 @@
 /** Sets up the lock that one side of the HTTP service takes for each request. */
 import { redisSemaphore, redlockUsing, withLock, type Work } from './contenders';
 import type { Contender } from './measure';
-import type { ServiceSide } from './messages';
+import { clientOptionsOf, libraryOf } from './messages';
 import type { ServiceSettings } from './ServiceProcess';
 
 /** How long a request holds its lock, as for a query to a database. */
@@ -13,12 +13,7 @@ const work: Work = async (signal) => {
 };
 
 export function serviceContender({ name, masters, version }: ServiceSettings): Promise<Contender> {
-  const contenders: Readonly<Record<ServiceSide, () => Promise<Contender>>> = {
-    'this library': () => withLock(masters, version, {}, work),
-    'redlock alone': () => redlockUsing(masters, work),
-    'redlock auto-pipelined': () => redlockUsing(masters, work, { enableAutoPipelining: true }),
-    'redis-semaphore': () => redisSemaphore(masters, work),
-    'redis-semaphore auto-pipelined': () => redisSemaphore(masters, work, { enableAutoPipelining: true }),
-  };
-  return contenders[name]();
+  if (name === 'this library') return withLock(masters, version, {}, work);
+  const peer = libraryOf(name) === 'redlock alone' ? redlockUsing : redisSemaphore;
+  return peer(masters, work, clientOptionsOf(name));
 }

@@ -2,9 +2,9 @@
 import type { Redis } from 'ioredis';
 import { type LockOptions, RedlockSemaphore, Semaphore } from 'redis-semaphore';
 import Redlock, { ExecutionError } from 'redlock';
-import { closeAll, connectAll, loadLibrary, openLock, semaphoreMutex } from './contenders';
+import { type ClientOptions, closeAll, connectAll, loadLibrary, openLock, semaphoreMutex } from './contenders';
 import type { Endpoint } from './Endpoint';
-import type { Library } from './messages';
+import { clientOptionsOf, type Competitor, libraryOf } from './messages';
 
 const TTL_MS = 10_000;
 /** The retry settings for the other libraries, which match this library's defaults. */
@@ -24,9 +24,10 @@ export interface Client {
   close(): Promise<void>;
 }
 
-export function openClient(name: Library, masters: readonly Endpoint[], version?: string): Promise<Client> {
+export function openClient(name: Competitor, masters: readonly Endpoint[], version?: string): Promise<Client> {
   if (name === 'this library') return openLibrary(masters, version);
-  return name === 'redlock alone' ? openRedlock(masters) : openRedisSemaphore(masters);
+  const open = libraryOf(name) === 'redlock alone' ? openRedlock : openRedisSemaphore;
+  return open(masters, clientOptionsOf(name));
 }
 
 async function openLibrary(masters: readonly Endpoint[], version?: string): Promise<Client> {
@@ -54,8 +55,8 @@ async function openLibrary(masters: readonly Endpoint[], version?: string): Prom
   };
 }
 
-async function openRedlock(masters: readonly Endpoint[]): Promise<Client> {
-  const clients = await connectAll(masters);
+async function openRedlock(masters: readonly Endpoint[], clientOptions: ClientOptions): Promise<Client> {
+  const clients = await connectAll(masters, clientOptions);
   const redlock = new Redlock(clients as never, RETRY_SETTINGS);
   return {
     acquire: async (keys, timeoutMs, permits) => {
@@ -74,8 +75,8 @@ async function openRedlock(masters: readonly Endpoint[]): Promise<Client> {
   };
 }
 
-async function openRedisSemaphore(masters: readonly Endpoint[]): Promise<Client> {
-  const clients = await connectAll(masters);
+async function openRedisSemaphore(masters: readonly Endpoint[], clientOptions: ClientOptions): Promise<Client> {
+  const clients = await connectAll(masters, clientOptions);
   const options = { lockTimeout: TTL_MS, refreshInterval: 0, retryInterval: RETRY_SETTINGS.retryDelay };
   return {
     acquire: async (keys, timeoutMs, permits) => {

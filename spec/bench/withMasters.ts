@@ -25,10 +25,15 @@ export async function withMasters<T>(size: number, measure: (masters: readonly M
   }
 }
 
-/** The masters have TLS and `appendfsync always`, as in the production setup of docs/operations.md. */
+/**
+ * The masters have TLS and `appendfsync always`, as in the production setup of docs/operations.md.
+ *
+ * @param env further variables of the servers' environment
+ */
 export async function withProductionMasters<T>(
   size: number,
   measure: (masters: readonly Endpoint[]) => Promise<T>,
+  env: Readonly<Record<string, string>> = {},
 ): Promise<T> {
   const tls = { ca: readFileSync(certificatePath('authority.crt'), 'utf8') };
   const servers: RedisServer[] = [];
@@ -36,7 +41,7 @@ export async function withProductionMasters<T>(
   try {
     while (servers.length < size) {
       const port = await freePort();
-      const server = await RedisServer.start({ args: ['--tls-port', String(port), ...PRODUCTION_ARGS] });
+      const server = await RedisServer.start({ args: ['--tls-port', String(port), ...PRODUCTION_ARGS], env });
       servers.push(server);
       masters.push({ host: server.host, port, tls, isDurable: true });
     }
