@@ -25,6 +25,14 @@ describe('A link', () => {
     expect(roundTrips.isLossy).to.equal(false);
   });
 
+  it('takes a round trip for work only if it is more than twice the shortest, so that no batch waits for distance', () => {
+    expect([after(1, 3), after(20, 40), after(1, 3, 1)].map(({ isMostlyWork }) => isMostlyWork)).to.eql([
+      true,
+      false,
+      false,
+    ]);
+  });
+
   it('does not count as lossy because it is long', () => {
     expect(after(300, 310, 400).isLossy).to.equal(false);
   });
