@@ -99,7 +99,7 @@ describe('The callback of', () => {
       });
     }
 
-    it(`${name} is refused if it returns an Observable, but not a result with only one of its methods`, async () => {
+    it(`${name} is refused if it returns an Observable, but not a Subject or a similar object`, async () => {
       const returning = (result: object): Callback => (() => result) as Callback;
       const [pipe, subscribe] = [spy(), spy()];
       const refused = run('key', returning({ pipe, subscribe }));
@@ -107,6 +107,7 @@ describe('The callback of', () => {
       expect((await thrownBy(refused, ConfigException, 'BAD_OPTION')).message).to.include('lastValueFrom');
       await run('stream', returning({ pipe }));
       await run('store', returning({ subscribe }));
+      await run('subject', returning({ pipe, subscribe, next: spy() }));
       await run('client', returning(new Proxy({}, { get: (_, member) => (member === 'then' ? undefined : pipe) })));
       expect([pipe.callCount, subscribe.callCount]).to.eql([0, 0]);
     });
