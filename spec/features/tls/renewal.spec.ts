@@ -1,4 +1,4 @@
-import { copyFileSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { appendFileSync, copyFileSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'chai';
@@ -79,5 +79,40 @@ describe('A client certificate that is replaced on disk', () => {
     await expectLockAfterReconnecting();
     expect(warnings).to.have.lengthOf(2);
     expectWording(warnings[1]);
+  });
+});
+
+describe("A server's certificate that is rotated as docs/connecting.md describes", () => {
+  const locks = useLocks();
+  let folder: string;
+  let server: RedisServer;
+  before(() => (folder = mkdtempSync(join(tmpdir(), 'certificates-'))));
+  after(async () => {
+    await server.stop();
+    removeFolder(folder);
+  });
+
+  it('needs no restart of the server or of the process, even with a new authority', async () => {
+    const [ca, crt, key] = [join(folder, 'ca.crt'), join(folder, 'server.crt'), join(folder, 'server.key')];
+    const install = (name: string): void => {
+      copyFileSync(certificatePath(`${name}.crt`), crt);
+      copyFileSync(certificatePath(`${name}.key`), key);
+    };
+    install('server');
+    copyFileSync(certificatePath('authority.crt'), ca);
+    const port = await freePort();
+    const files = ['--tls-cert-file', crt, '--tls-key-file', key, '--tls-auth-clients', 'no'];
+    server = await RedisServer.start({ args: ['--tls-port', String(port), ...files] });
+    const lock = await locks.open({ connection: { host: '127.0.0.1', port, tls: { ca } } });
+    const lease = await lock.mutex('key').acquire();
+
+    appendFileSync(ca, readFileSync(certificatePath('renewed.crt')));
+    // This is the certificate that the authority `renewed` has issued. No list of revocations is in use here.
+    install('revoked');
+    await server.command('CONFIG', 'SET', 'tls-cert-file', crt);
+    copyFileSync(certificatePath('renewed.crt'), ca);
+    await server.command('CLIENT', 'KILL', 'TYPE', 'normal');
+
+    expect(await lease.release()).to.include({ kind: 'released' });
   });
 });
