@@ -1,5 +1,5 @@
 import { expect } from 'chai';
-import { spy } from 'sinon';
+import { restore, spy } from 'sinon';
 import type { RedisLock } from '../../../../lib';
 import { Connection } from '../../../../lib/master/connection/Connection';
 import { decode } from '../../../simulation/server/resp';
@@ -59,5 +59,54 @@ describe('In a minute, the checks of isReady()', () => {
     await commandsWhile(() => lock.isReady()).finally(() => call.restore());
 
     expect(call.callCount).to.equal(0);
+  });
+});
+
+describe('A late check of isReady()', () => {
+  const masters = useVirtualMasters();
+  const NODE_TIMEOUT_MS = 500;
+
+  /** Sends a check whose reply takes this long. Returns a function that tells whether a connection has been dropped. */
+  async function startCheck(delayMs: number): Promise<[RedisLock, () => boolean]> {
+    masters.disguiseTimers();
+    const lock = await masters.open({ ...QUIET, node_timeout: NODE_TIMEOUT_MS }, 1);
+    await masters.advance(16_000);
+    const drop = spy(Connection.prototype, 'drop');
+    masters.delayReplies(masters.at(0), delayMs);
+    lock.isReady();
+    return [lock, () => drop.called];
+  }
+  afterEach(() => restore());
+
+  it('keeps the connection through a stall', async () => {
+    const [lock, hasDropped] = await startCheck(800);
+    await masters.advance(5_000);
+
+    expect([hasDropped(), lock.isReady()]).to.eql([false, true]);
+  });
+
+  it('keeps it although a call that is not late yet has followed', async () => {
+    const [lock, hasDropped] = await startCheck(800);
+    await masters.advance(NODE_TIMEOUT_MS - 50);
+    masters.stopDelaying(masters.at(0));
+
+    expect(await masters.run(lock.tryAcquireLock(null, 'key', 10_000))).to.equal(true);
+    expect(hasDropped()).to.equal(false);
+  });
+
+  it('does not make a call wait longer for a dead connection', async () => {
+    const [lock, hasDropped] = await startCheck(60_000);
+    await masters.advance(100);
+    lock.tryAcquireLock(null, 'key', 10_000).catch(() => {});
+    await masters.advance(NODE_TIMEOUT_MS + 50);
+
+    expect(hasDropped()).to.equal(true);
+  });
+
+  it('still shows a hang', async () => {
+    const [lock] = await startCheck(60_000);
+    await masters.advance(4 * NODE_TIMEOUT_MS + 50);
+
+    expect(lock.isReady()).to.equal(false);
   });
 });
