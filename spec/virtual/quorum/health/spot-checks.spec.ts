@@ -72,7 +72,7 @@ describe('A late check of isReady()', () => {
     const lock = await masters.open({ ...QUIET, node_timeout: NODE_TIMEOUT_MS }, 1);
     await masters.advance(16_000);
     const drop = spy(Connection.prototype, 'drop');
-    masters.delayReplies(masters.at(0), delayMs);
+    masters.at(0).hang(delayMs);
     lock.isReady();
     return [lock, () => drop.called];
   }
@@ -88,7 +88,6 @@ describe('A late check of isReady()', () => {
   it('keeps it although a call that is not late yet has followed', async () => {
     const [lock, hasDropped] = await startCheck(800);
     await masters.advance(NODE_TIMEOUT_MS - 50);
-    masters.stopDelaying(masters.at(0));
 
     expect(await masters.run(lock.tryAcquireLock(null, 'key', 10_000))).to.equal(true);
     expect(hasDropped()).to.equal(false);
