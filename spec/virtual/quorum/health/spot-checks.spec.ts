@@ -102,6 +102,18 @@ describe('A late check of isReady()', () => {
     expect(hasDropped()).to.equal(true);
   });
 
+  it('lets a call that expires together with it be resent on a new connection', async () => {
+    masters.disguiseTimers();
+    const lock = await masters.open({ ...QUIET, node_timeout: NODE_TIMEOUT_MS }, 1);
+    await masters.advance(16_000);
+    masters.delayReplies(masters.at(0), 60_000);
+    const acquired = lock.isReady() && lock.tryAcquireLock(null, 'key', 10_000);
+    await masters.advance(100);
+    masters.stopDelaying(masters.at(0));
+
+    expect(await masters.run(Promise.resolve(acquired))).to.equal(true);
+  });
+
   it('still shows a hang', async () => {
     const [lock] = await startCheck(60_000);
     await masters.advance(4 * NODE_TIMEOUT_MS + 50);
