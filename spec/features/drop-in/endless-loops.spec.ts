@@ -26,6 +26,16 @@ describe("A loop that relies on the pauses of redlock's retries lets the event l
     expect(await countFailures('key')).to.be.within(1, 2);
   });
 
+  it('with releases on closed clients, which must not each delay a shutdown', async () => {
+    const lock = await redlock.acquire(['key'], LONG);
+    await redlock.quit();
+    const hasFired = AbortSignal.timeout(300);
+    let count = 0;
+    while (!hasFired.aborted && count < 1_000_000) await redlock.release(lock).catch(() => (count += 1));
+
+    expect(count).to.be.within(5, 999_999);
+  });
+
   it('with a key that only this library refuses', async () => {
     const count = await countFailures('').finally(() => redlock.quit());
 
