@@ -19,6 +19,7 @@ describe('A huge value gets a short refusal', () => {
     'as a port': () => new RedisLock({ connection: { host: 'a', port: TEXT as never } }),
     'as the TTL of a call': () => new RedisLock(URI).mutex('key', { ttl: TEXT as never }),
     'as a flag of a call': () => new RedisLock(URI).mutex('key', { fencing: TEXT as never }),
+    "as the name of a call's option": () => new RedisLock(URI).mutex('key', { [TEXT]: 1 }),
     'as the permits of a semaphore': () => new RedisLock(URI).semaphore('key', TEXT as never),
   };
 
@@ -38,5 +39,6 @@ describe('An empty section without a prototype, as from parseArgs,', () => {
 
     expect(new RedisLock(URI, values).isOpen()).to.equal(false);
     expect(new RedisLock({ connections: URI, options: values, credential: values }).isOpen()).to.equal(false);
+    expect(new RedisLock(ConfigParams.fromTuples('connections', URI, 'options', values)).isOpen()).to.equal(false);
   });
 });
