@@ -24,7 +24,7 @@ include('requireAdmission')
 include('readLockKey')
 include('readerIndex')
 include('writeHolders')
-include('queueKeys')
+include('keepaliveKey')
 
 local key = KEYS[1]
 local token, ttlMs, fencingToken, waiterId, waitTime, queueTtlMs = unpack(ARGV)

@@ -43,9 +43,13 @@ for i = 1, #KEYS do
   local wasRemoved, wasDeleted = remove(key, ourTokens)
   if wasRemoved then removedCount = removedCount + 1 end
   if wasDeleted then deletedCount = deletedCount + 1 end
-  if wasRemoved and (permitCountOf(token) or 0) > MAX_PERMITS_WITHOUT_HINTS then
-    include('permitHints')
-    hintFreePermit(key)
+  -- The token of a mutex is ruled out first, so that its release does not create the functions below.
+  if wasRemoved and string.sub(token, KIND_OFFSET + 1, KIND_OFFSET + 1) == SHARED_KIND_PREFIX then
+    include('permitCount')
+    if (permitCountOf(token) or 0) > MAX_PERMITS_WITHOUT_HINTS then
+      include('permitHints')
+      hintFreePermit(key)
+    end
   end
 end
 

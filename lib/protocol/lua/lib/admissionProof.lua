@@ -7,8 +7,11 @@
 -- Checking this in the same script as the vote leaves no gap for a flush, a restart or a note.
 -- docs/internals/protocol.md defines these terms.
 local proof = table.remove(ARGV)
-local membershipField = string.sub(proof, 1, MEMBERSHIP_FIELD_LENGTH)
-local admission = string.sub(proof, MEMBERSHIP_FIELD_LENGTH + 1, PROOF_LENGTH)
+local membershipField, admission = '', ''
+if proof ~= '' then
+  membershipField = string.sub(proof, 1, MEMBERSHIP_FIELD_LENGTH)
+  admission = string.sub(proof, MEMBERSHIP_FIELD_LENGTH + 1, PROOF_LENGTH)
+end
 
 if #proof > PROOF_LENGTH then
   include('sameServer')

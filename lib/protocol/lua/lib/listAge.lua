@@ -12,7 +12,7 @@
 
   This has the form of a fraction because reserve.lua reads the whole value as a number.
 ]]
-include('queueKeys')
+include('keepaliveKey')
 include('waitTime')
 
 -- When the caller first joined a wait queue, in microseconds on this master's clock. Nil if TIME is denied.

@@ -1,6 +1,6 @@
 -- A reservation sets a free key aside for one waiter, so that a client with lower latency cannot take it first. The key
 -- briefly holds RESERVED_PREFIX and the waiter id in place of a token.
-include('queueKeys')
+include('keepaliveKey')
 include('notify')
 
 -- Reserves a free key for the first waiter that is still subscribed, and notifies it.

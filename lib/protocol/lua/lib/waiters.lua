@@ -1,5 +1,5 @@
 -- What a script can tell about another waiter. waitQueue.ts describes the layout of a waiter id.
-include('queueKeys')
+include('keepaliveKey')
 include('channel')
 
 local function isReaderWaiter(waiterId)
