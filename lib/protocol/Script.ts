@@ -11,14 +11,19 @@ export interface Script {
    * renewal would otherwise wait for one chunk and its reply for the next, which can lose the lock.
    */
   readonly isTimeCritical: boolean;
+  /** Whether one command may carry several calls of the script. See `lua/lib/runGroup.lua`. */
+  readonly takesGroups: boolean;
 }
 
 /** A key or another argument of a script. */
 export type ScriptArgument = string | number;
 
-export function defineScript(source: string, { returnsTokens = false, isTimeCritical = false } = {}): Script {
+export function defineScript(
+  source: string,
+  { returnsTokens = false, isTimeCritical = false, takesGroups = false } = {},
+): Script {
   const sha = createHash('sha1').update(source).digest('hex');
-  return { source, sha, returnsTokens, isTimeCritical };
+  return { source, sha, returnsTokens, isTimeCritical, takesGroups };
 }
 
 /** Returns a Redis glob pattern that matches only this text. */

@@ -40,7 +40,7 @@ export interface LockKind {
 /** A lock token has three digits for the size of its semaphore. */
 export const MAX_PERMITS = 1000;
 
-export const ACQUIRE_MUTEX = defineScript(LUA.acquireMutex);
+export const ACQUIRE_MUTEX = defineScript(LUA.acquireMutex, { takesGroups: true });
 export const ACQUIRE_MULTI = defineScript(LUA.acquireMulti);
 export const ACQUIRE_READER = defineScript(LUA.acquireReader);
 export const ACQUIRE_PERMIT = defineScript(LUA.acquirePermit);

@@ -3,13 +3,12 @@
  * make the counts differ from run to run.
  */
 import net from 'node:net';
-
-const SCRIPT_CALL = '\r\nevalsha\r\n';
+import { forEachScript } from '../support/scriptCalls';
 
 /** Create it before the library connects. */
 export class InstantReplies {
   sentBytes = 0;
-  readonly #connections: { readonly socket: net.Socket; unanswered: number }[] = [];
+  readonly #connections: { readonly socket: net.Socket; replies: string }[] = [];
   readonly #immediates: (() => void)[] = [];
   /** Both libraries take the number of keys for the success of an acquire or a release. */
   readonly #success: string;
@@ -19,7 +18,7 @@ export class InstantReplies {
     const { connect } = net;
     const connectAndRecord = (options: net.NetConnectOpts): net.Socket => {
       const socket = connect(options);
-      this.#connections.push({ socket, unanswered: 0 });
+      this.#connections.push({ socket, replies: '' });
       return socket;
     };
     Object.assign(net, { connect: connectAndRecord, createConnection: connectAndRecord });
@@ -31,9 +30,9 @@ export class InstantReplies {
     for (const connection of this.#connections) {
       connection.socket.write = (text: string): boolean => {
         this.sentBytes += Buffer.byteLength(text);
-        for (let at = text.indexOf(SCRIPT_CALL); at >= 0; at = text.indexOf(SCRIPT_CALL, at + 1)) {
-          connection.unanswered += 1;
-        }
+        forEachScript(text, (count) => {
+          connection.replies += count === 1 ? this.#success : `*${count}\r\n${this.#success.repeat(count)}`;
+        });
         return true;
       };
     }
@@ -43,11 +42,11 @@ export class InstantReplies {
   answerAll(onIdle: () => void): void {
     afterTick(() => {
       for (const callback of this.#immediates.splice(0)) callback();
-      const waiting = this.#connections.filter(({ unanswered }) => unanswered > 0);
+      const waiting = this.#connections.filter(({ replies }) => replies !== '');
       if (waiting.length === 0) return onIdle();
       for (const connection of waiting) {
-        const replies = Buffer.alloc(connection.unanswered * this.#success.length, this.#success);
-        connection.unanswered = 0;
+        const replies = Buffer.from(connection.replies);
+        connection.replies = '';
         connection.socket.emit('data', replies);
       }
       this.answerAll(onIdle);

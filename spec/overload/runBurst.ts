@@ -9,6 +9,7 @@ import { SimulatedProcess } from '../simulation/environment/SimulatedProcess';
 import { KEY_SHAPES } from '../support/keyShapes';
 import { Random } from '../support/Random';
 import { Fleet } from './Fleet';
+import { forEachScript } from '../support/scriptCalls';
 
 /** What a round costs a process that has about half of a core. */
 const ROUND_MS = 1;
@@ -80,8 +81,7 @@ function watchScripts(onScripts: (count: number) => void): void {
     const socket = open(options);
     const write = socket.write.bind(socket);
     socket.write = (data: string): boolean => {
-      const scripts = String(data).match(/\nevalsha\r/gi);
-      if (scripts !== null) onScripts(scripts.length);
+      forEachScript(String(data), onScripts);
       return write(data);
     };
     return socket;

@@ -18,6 +18,7 @@ describe('The library in a simulation with standalone masters', function () {
   itSurvivesMix('slow quorum', SEEDS, SLOW_GRANTS);
   itSurvivesMix('moved names', SEEDS);
   itSurvivesMix('freed locks', SEEDS / 2);
+  itSurvivesMix('groups', SEEDS / 2);
   // These schedules have twice as many clients, and all of them contend.
   itSurvivesMix('regions', 12);
   itSurvivesMix('deadlines', SEEDS / 2);

@@ -14,6 +14,8 @@
            yield too
   Last     admission proof
 
+  If KEYS[1] is the guard record, the command is a group of such calls (see lib/runGroup.lua).
+
   Replies:
     1                                                   granted
     { 1, 'accepted' }, { 1, 'refused', highest }        granted, with the verdict on the fencing token
@@ -30,48 +32,59 @@
   docs/internals/protocol.md defines the terms. lib/protocol/README.md explains `include` and the upper-case constants.
 ]]
 include('requireAdmission')
-include('readLockKey')
 
-local key = KEYS[1]
-local token, ttlMs, fencingToken, waiterId, waitTime, queueTtlMs, mustYield = unpack(ARGV)
+-- `outOfMemory` is the reply in place of a new lock if the master is known to be full.
+local function acquire(outOfMemory, keys, token, ttlMs, fencingToken, waiterId, waitTime, queueTtlMs, mustYield)
+  include('readLockKey')
+  local key = keys[1]
+  local value, failure = readLockKey(key)
+  if failure then return failure end
 
-local value, failure = readLockKey(key)
-if failure then return failure end
+  -- A new waiter has not been refused, so it has no keepalive. Without a queue, it is like a caller that does not wait.
+  if not value and waiterId and not mustYield then
+    include('queueKeys')
+    if redis.pcall('exists', queueKey(key)) == 0 then waiterId = nil end
+  end
 
--- A new waiter has not been refused, so it has no keepalive. Without a queue, it is like a caller that does not wait.
-if not value and waiterId and not mustYield then
-  include('queueKeys')
-  if redis.pcall('exists', queueKey(key)) == 0 then waiterId = nil end
-end
+  if not value and waiterId and mustYield ~= '' then
+    include('yield')
+    if yieldToEarlierWaiter(key, waiterId, waitTime, false) then
+      include('enqueue')
+      return { 'taken', RESERVATION_MS, enqueue(key, waiterId, waitTime, queueTtlMs), '', '', YIELDED_FINGERPRINT }
+    end
+  end
 
-if not value and waiterId and mustYield ~= '' then
-  include('yield')
-  if yieldToEarlierWaiter(key, waiterId, waitTime, false) then
+  -- The key already has our token if this is a retry after a split vote.
+  local isOurs = value == token
+  local isReservedForUs = waiterId and value == RESERVED_PREFIX .. waiterId
+  if not value or isOurs or isReservedForUs then
+    if outOfMemory and not isOurs then return outOfMemory end
+    include('grant')
+    return grant(keys, token, ttlMs, isOurs, fencingToken, waiterId)
+  end
+
+  -- Someone else has the key. Queue the caller, and tell it who holds the lock.
+  include('failOnReplica')
+  include('describeHolder')
+  failOnReplica(key)
+  local holderId, owner, fingerprint, willNotify = describeHolder(key, value)
+  local position = -1
+  if waiterId then
     include('enqueue')
-    return { 'taken', RESERVATION_MS, enqueue(key, waiterId, waitTime, queueTtlMs), '', '', YIELDED_FINGERPRINT }
+    position = enqueue(key, waiterId, waitTime, queueTtlMs)
+    if isReaderToken(value) then
+      include('notifyOvertakingReaders')
+      notifyOvertakingReaders(key)
+    end
   end
+  return { 'taken', redis.call('pttl', key), willNotify and position or -1, holderId, owner, fingerprint }
 end
 
--- The key already has our token if this is a retry after a split vote.
-local isOurs = value == token
-local isReservedForUs = waiterId and value == RESERVED_PREFIX .. waiterId
-if not value or isOurs or isReservedForUs then
-  include('grant')
-  return grant(KEYS, token, ttlMs, isOurs, fencingToken, waiterId)
-end
+if KEYS[1] ~= GUARD_KEY then return acquire(false, KEYS, unpack(ARGV)) end
 
--- Someone else has the key. Queue the caller, and tell it who holds the lock.
-include('failOnReplica')
-include('describeHolder')
-failOnReplica(key)
-local holderId, owner, fingerprint, willNotify = describeHolder(key, value)
-local position = -1
-if waiterId then
-  include('enqueue')
-  position = enqueue(key, waiterId, waitTime, queueTtlMs)
-  if isReaderToken(value) then
-    include('notifyOvertakingReaders')
-    notifyOvertakingReaders(key)
-  end
-end
-return { 'taken', redis.call('pttl', key), willNotify and position or -1, holderId, owner, fingerprint }
+-- Once a script has written anything, Redis lets it exceed maxmemory. One call's write would thus get the later calls
+-- of its group a grant on a full master. With NX, this probe writes nothing: the admission check has found that key.
+local probe = redis.pcall('set', GUARD_KEY, '', 'PX', 1, 'NX')
+local outOfMemory = probe and string.find(probe.err or '', 'OOM', 1, true) and probe
+include('runGroup')
+return runGroup(function(...) return acquire(outOfMemory, ...) end)

@@ -14,6 +14,9 @@ import { withStoppedClock } from './stoppedClock';
 
 export type ScriptName = keyof typeof LUA;
 
+type Situation = Omit<Row, 'rule' | 'reply'>;
+type Outcome = Readonly<Record<'reply' | 'after' | 'messages' | 'commands', unknown>>;
+
 /** For each state of a server, the command that begins it and the command that ends it. */
 const STATE_COMMANDS = {
   full: ['CONFIG SET maxmemory 1', 'CONFIG SET maxmemory 0'],
@@ -62,8 +65,18 @@ export class TableServer {
    */
   async check(name: ScriptName, row: Row, source: string = LUA[name]): Promise<void> {
     const { before = {}, after = before, messages = [] } = row;
+    const outcome = await this.run(name, row, source);
+
+    expect(outcome.reply, 'the reply').to.eql(row.reply);
+    expect(outcome.after, 'the keys').to.eql(after);
+    expect(outcome.messages, 'the messages').to.eql(messages);
+    expect(outcome.commands, 'the commands').to.eql(row.commands);
+  }
+
+  /** Makes the call of a row, and returns what has happened. */
+  async run(name: ScriptName, row: Situation, source: string = LUA[name]): Promise<Outcome> {
     this.#messages = [];
-    await replaceKeys(this.#admin, before);
+    await replaceKeys(this.#admin, row.before ?? {});
     if (row.commands) await this.#admin.call('CONFIG', 'RESETSTAT');
 
     const reply = await this.#whileRestricted(row, () => this.#call(name, row, source));
@@ -71,13 +84,10 @@ export class TableServer {
     const commands = row.commands && (await this.#countCommands());
     // The reply to PING follows all messages that the script has published.
     const [keys] = await Promise.all([readKeys(this.#admin), this.#subscriber.ping()]);
-    expect(withErrorCodes(reply), 'the reply').to.eql(row.reply);
-    expect(keys, 'the keys').to.eql(after);
-    expect(this.#messages, 'the messages').to.eql(messages);
-    expect(commands, 'the commands').to.eql(row.commands);
+    return { reply: withErrorCodes(reply), after: keys, messages: this.#messages, commands };
   }
 
-  async #whileRestricted({ server, acl }: Row, action: () => Promise<unknown>): Promise<unknown> {
+  async #whileRestricted({ server, acl }: Situation, action: () => Promise<unknown>): Promise<unknown> {
     const switches: (readonly [string, string])[] = server === undefined ? [] : [STATE_COMMANDS[server]];
     if (acl !== undefined) switches.push([`ACL SETUSER default ${acl}`, 'ACL SETUSER default resetkeys ~* +@all']);
     try {
@@ -91,7 +101,7 @@ export class TableServer {
   /**
    * Returns the reply, which may be an error. Any other failure is thrown, because it says nothing about the script.
    */
-  async #call(name: ScriptName, { call, adapt }: Row, source: string): Promise<unknown> {
+  async #call(name: ScriptName, { call, adapt }: Situation, source: string): Promise<unknown> {
     const adapted = withStoppedClock(adapt?.(defineScript(source)).source ?? source);
     const run: RunScript = (script, keys, args) => {
       if (script.source !== LUA[name]) throw new Error(`The row calls another script than ${name}`);

@@ -4,6 +4,7 @@
  */
 import type { RunScript, Script, ScriptArgument } from '../../../lib/protocol/Script';
 import { parseServerInfo } from '../../../lib/protocol/ServerInfo';
+import { ScriptGroup, type Try } from '../../../lib/master/connection/ScriptGroup';
 import { withSubstituteRunId } from '../../../lib/master/substituteRunId';
 import { type AcquireCommand, acquireScript, encodeAcquire } from '../../../lib/protocol/acquire';
 import { encodeExtend, EXTEND, type ExtendRequest } from '../../../lib/protocol/extend';
@@ -69,6 +70,20 @@ export function extendCall(request: ExtendRequest): ScriptCall {
 
 export function releaseCall(request: ReleaseRequest): ScriptCall {
   return { script: RELEASE, keys: request.keys, args: encodeRelease(request), proof: '' };
+}
+
+/** Returns the one command in which a connection sends these calls. */
+export function groupCall(proof: string, first: ScriptCall, ...others: readonly ScriptCall[]): ScriptCall {
+  const tryOf = ({ script, keys, args }: ScriptCall): Try => ({
+    request: { script, numKeys: keys.length, args: [...keys, ...args], proof, isUrgent: true, isWanted: () => true },
+    useSha: true,
+    resolve: () => {},
+    fail: () => {},
+  });
+  const group = new ScriptGroup(tryOf(first));
+  if (!others.every((call) => group.tryAdd(tryOf(call)))) throw new Error('These calls do not form a group');
+  const [key, ...args] = group.args;
+  return { script: first.script, keys: [String(key)], args, proof };
 }
 
 export function verifyCall(keys: readonly string[], ...request: Required<Parameters<typeof encodeVerify>>): ScriptCall {

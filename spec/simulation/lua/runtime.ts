@@ -225,8 +225,9 @@ export const LIBRARY: Readonly<Record<string, LuaValue>> = {
     return [typeOf(args[0])];
   },
   unpack: (...args) => {
-    if (args.length > 1) throw new UnsupportedError('unpack with a range');
     const table = tableArgument('unpack', args[0]);
-    return table.list.slice(0, table.length);
+    const [first, last] = [Number(args[1] ?? 1), Number(args[2] ?? table.length)];
+    if (first < 1 || last > table.length) throw new UnsupportedError('unpack beyond the list');
+    return table.list.slice(first - 1, last);
   },
 };

@@ -4,6 +4,7 @@ import { clusterFaults, clusters } from './clusterSteps';
 import { deadlines } from './deadlines';
 import { freedLocks } from './freedLocks';
 import { gracePeriods } from './gracePeriods';
+import { groups } from './groups';
 import { heldLocks } from './heldLocks';
 import { largeSemaphores } from './largeSemaphores';
 import { longLocks } from './longLocks';
@@ -129,6 +130,7 @@ const MIXES = {
   'long locks': longLocks,
   'grace periods': gracePeriods,
   'freed locks': freedLocks,
+  groups,
 };
 
 export type Mix = keyof typeof MIXES;

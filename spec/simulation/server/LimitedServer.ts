@@ -1,3 +1,4 @@
+import { forEachScript } from '../../support/scriptCalls';
 import type { Environment } from '../environment/Environment';
 import type { Connection } from './Connections';
 import { decode, encode } from './resp';
@@ -86,8 +87,11 @@ export class LimitedServer extends SimulatedServer {
   #serve(connection: Connection, { commands, isClosed }: Input): number {
     let scripts = 0;
     for (const words of commands.splice(0, COMMANDS_PER_READ)) {
-      super.receive(connection, encode([...words]));
+      const text = encode([...words]);
+      super.receive(connection, text);
       scripts += costInScripts(words);
+      // A group costs as much as its calls would alone, so that the capacity does not depend on how they are sent.
+      forEachScript(text, (callCount) => (scripts += callCount - 1));
     }
     if (isClosed) super.disconnect(connection);
     if (isClosed || commands.length === 0) this.#inputs.delete(connection);

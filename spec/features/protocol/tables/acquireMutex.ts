@@ -42,6 +42,7 @@ import {
 import type { Keys, Row } from '../Row';
 import { NOW_MS } from '../stoppedClock';
 import { grantRows } from './grantRows';
+import { ACQUIRE_GROUP_ROWS } from './groupRows';
 
 const HELD: Keys = { key: text(THEIRS, LONGER) };
 const taken = (position: number): unknown => ['taken', LONGER, position, holderIdOf(THEIRS), OWNER];
@@ -386,4 +387,5 @@ export const ACQUIRE_MUTEX_ROWS: readonly Row[] = [
   ...QUEUEING,
   ...BEHIND_READERS,
   ...AFTER_AN_EXPIRY,
+  ...ACQUIRE_GROUP_ROWS,
 ];

@@ -18,6 +18,7 @@ import { FREE_PERMITS, freePermits, LARGE } from '../fixtures/permitHints';
 import { by, release } from '../fixtures/requests';
 import { FIRST, LATER, notice, reservedFor, runnerUpNotice, US, waiting } from '../fixtures/waiters';
 import type { Keys, Row } from '../Row';
+import { RELEASE_GROUP_ROWS } from './groupRows';
 import { removalRows } from './removalRows';
 
 const HELD: Keys = { key: text(OURS) };
@@ -29,6 +30,7 @@ const releasePermit = (count: number): ScriptCall =>
 
 export const RELEASE_ROWS: readonly Row[] = [
   ...removalRows((keys, token) => release({ keys, token })),
+  ...RELEASE_GROUP_ROWS,
   {
     rule: 'removes a previous token of an adopted lock',
     before: { key: text(PREVIOUS) },

@@ -1,0 +1,107 @@
+/** What one connection does with the calls that it holds back, so that later ones can join their group. */
+import { expect } from 'chai';
+import { Connection } from '../../../lib/master/connection/Connection';
+import type { ConnectionOwner } from '../../../lib/master/ServerConnection';
+import { GUARD_KEY } from '../../../lib/protocol/constants';
+import { MasterError } from '../../../lib/protocol/errors';
+import { defineScript, type Script } from '../../../lib/protocol/Script';
+import { endpointAt } from '../../support/endpointAt';
+import { LONG, useMasters } from '../../support/locks';
+import { passiveOwner } from './passiveOwner';
+
+/** Appends the name of each call to a list, and replies with that name and the proof that came with it. */
+const APPEND = defineScript(
+  `local proof = table.remove(ARGV)
+  local function run(name) return redis.call('rpush', 'calls', name) and name .. ' ' .. proof end
+  if KEYS[1] ~= '${GUARD_KEY}' then return run(KEYS[1]) end
+  local replies = {}
+  for i = 2, #ARGV do replies[i - 1] = run(ARGV[i]) end
+  return replies`,
+  { takesGroups: true },
+);
+
+describe('The calls that a connection holds back', () => {
+  const masters = useMasters(1);
+  let connection: Connection;
+  let owner: ConnectionOwner;
+  let onConnected: () => void;
+
+  const nextConnection = (): Promise<void> => new Promise((resolve) => (onConnected = resolve));
+  const calls = (): Promise<unknown> => connection.call('LRANGE', 'calls', 0, -1);
+
+  function append(name: string, { proof = 'proof', isWanted = true } = {}, script: Script = APPEND): Promise<unknown> {
+    connection.startBatch();
+    const request = { script, numKeys: 1, args: [name], proof, isUrgent: true, isWanted: () => isWanted };
+    return connection.run(request).catch(({ kind }: MasterError) => kind);
+  }
+
+  beforeEach(async () => {
+    await masters[0]?.command('SCRIPT', 'LOAD', APPEND.source);
+    owner = passiveOwner(LONG, () => onConnected());
+    connection = new Connection(endpointAt(masters[0]?.port ?? 0), LONG, owner);
+    connection.supportsGroups = true;
+    connection.open();
+    await nextConnection();
+  });
+  afterEach(() => connection.close());
+
+  it('each keep their own admission proof', async () => {
+    const replies = await Promise.all([append('a'), append('b'), append('c', { proof: 'renewed' })]);
+
+    expect(replies).to.eql(['a proof', 'b proof', 'c renewed']);
+  });
+
+  it('each run their own script', async () => {
+    const other = defineScript("return 'other'", { takesGroups: true });
+
+    expect(await Promise.all([append('a'), append('b', {}, other)])).to.eql(['a proof', 'other']);
+  });
+
+  it('are not overtaken by a plain command', async () => {
+    void append('a');
+    void append('b');
+
+    expect(await calls()).to.eql(['a', 'b']);
+  });
+
+  it('are not overtaken by a script that is sent in full', async () => {
+    void append('a');
+
+    expect(await connection.eval(defineScript("return redis.call('llen', 'calls')"), 0, [])).to.equal(1);
+  });
+
+  it('are sent again in their order after NOSCRIPT, except for those that are no longer wanted', async () => {
+    await masters[0]?.command('SCRIPT', 'FLUSH');
+    const replies = await Promise.all([append('a'), append('b', { isWanted: false }), append('c')]);
+
+    expect(replies).to.eql(['a proof', 'given-back', 'c proof']);
+    expect(await calls()).to.eql(['a', 'c']);
+  });
+
+  it('are sent in full after NOSCRIPT although a later call is being held back', async () => {
+    await masters[0]?.command('SCRIPT', 'FLUSH');
+    owner.onScriptMissing = () => {
+      owner.onScriptMissing = () => false;
+      void append('later');
+      return false;
+    };
+
+    expect(await append('a')).to.equal('a proof');
+  });
+
+  it('all fail if the connection is dropped, and do not reach the next one', async () => {
+    const replies = Promise.all([append('a'), append('b')]);
+    connection.drop(new MasterError(connection.address, 'unreachable', 'dropped'));
+    await nextConnection();
+
+    expect(await replies).to.eql(['unreachable', 'unreachable']);
+    expect(await calls()).to.eql([]);
+  });
+
+  it('all fail if the connection is closed', async () => {
+    const replies = Promise.all([append('a'), append('b')]);
+    await connection.close();
+
+    expect(await replies).to.eql(['closed', 'closed']);
+  });
+});
