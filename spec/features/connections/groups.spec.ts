@@ -56,10 +56,10 @@ describe('The calls of one batch', () => {
 
   it('keep their order if acquires and releases alternate', async () => {
     const lock = await openBusy();
-    const [first, second] = await Promise.all(['a', 'b'].map((key) => lock.mutex(key).acquire()));
+    const [first, second] = await Promise.all([lock.mutex('a').acquire(), lock.mutex('b').acquire()]);
     await until(() => existsOnAll(servers, 'b'), 'all masters have replied');
     commands = [];
-    const calls = [attempt(lock, 'c'), attempt(lock, 'd'), first?.release(), second?.release(), attempt(lock, 'a')];
+    const calls = [attempt(lock, 'c'), attempt(lock, 'd'), first.release(), second.release(), attempt(lock, 'a')];
 
     expect((await Promise.all(calls)).at(-1)).to.equal(true);
     expect(commands).to.eql(['acquire group', 'release group', 'acquire a']);
