@@ -98,6 +98,17 @@ describe('The calls that a connection holds back', () => {
     expect(await calls()).to.eql([]);
   });
 
+  it('fail after the calls that were sent before them, because they are sent again in that order', async () => {
+    const failed: string[] = [];
+    const sent = append('sent').then(() => failed.push('sent'));
+    const flushed = calls().catch(() => {});
+    const held = append('held').then(() => failed.push('held'));
+    connection.drop(new MasterError(connection.address, 'unreachable', 'dropped'));
+    await Promise.all([sent, flushed, held]);
+
+    expect(failed).to.eql(['sent', 'held']);
+  });
+
   it('all fail if the connection is closed', async () => {
     const replies = Promise.all([append('a'), append('b')]);
     await connection.close();
