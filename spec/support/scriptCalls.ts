@@ -11,7 +11,7 @@ const GROUP_STARTS = [ACQUIRE_MUTEX, RELEASE].map(
 /** The name, the SHA-1, the number of keys, the guard record, the size of a call, and the admission proof. */
 const SHARED_WORDS = 6;
 
-/** Reports each EVALSHA with its number of calls. It allocates little, because the benchmark counts the heap's bytes. */
+/** Reports each EVALSHA with its number of calls. It allocates little, because the benchmark counts heap bytes. */
 export function forEachScript(text: string, onScript: (callCount: number) => void): void {
   for (let at = text.indexOf(EVALSHA); at >= 0; at = text.indexOf(EVALSHA, at + 1)) {
     const start = GROUP_STARTS.find((each) => text.startsWith(each, at));

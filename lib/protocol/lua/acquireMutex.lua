@@ -33,12 +33,19 @@
 ]]
 include('requireAdmission')
 
--- `outOfMemory` is the reply in place of a new lock if the master is known to be full.
-local function acquire(outOfMemory, keys, token, ttlMs, fencingToken, waiterId, waitTime, queueTtlMs, mustYield)
+-- `group` is a table that the calls of a group share, or false for a single call.
+local function acquire(group, keys, token, ttlMs, fencingToken, waiterId, waitTime, queueTtlMs, mustYield)
   include('readLockKey')
   local key = keys[1]
   local value, failure = readLockKey(key)
   if failure then return failure end
+
+  -- Once a script has written anything, Redis lets it exceed maxmemory. One call's write would thus get the later calls
+  -- of its group a grant on a full master, so the group finds that out first, with a SET that writes nothing.
+  if group and group.outOfMemory == nil then
+    local reply = redis.pcall('set', key, '', 'PX', 1, value and 'NX' or 'XX')
+    group.outOfMemory = reply and string.find(reply.err, 'OOM', 1, true) and reply or false
+  end
 
   -- A new waiter has not been refused, so it has no keepalive. Without a queue, it is like a caller that does not wait.
   if not value and waiterId and not mustYield then
@@ -58,7 +65,7 @@ local function acquire(outOfMemory, keys, token, ttlMs, fencingToken, waiterId, 
   local isOurs = value == token
   local isReservedForUs = waiterId and value == RESERVED_PREFIX .. waiterId
   if not value or isOurs or isReservedForUs then
-    if outOfMemory and not isOurs then return outOfMemory end
+    if group and group.outOfMemory and not isOurs then return group.outOfMemory end
     include('grant')
     return grant(keys, token, ttlMs, isOurs, fencingToken, waiterId)
   end
@@ -82,9 +89,6 @@ end
 
 if KEYS[1] ~= GUARD_KEY then return acquire(false, KEYS, unpack(ARGV)) end
 
--- Once a script has written anything, Redis lets it exceed maxmemory. One call's write would thus get the later calls
--- of its group a grant on a full master. With NX, this probe writes nothing: the admission check has found that key.
-local probe = redis.pcall('set', GUARD_KEY, '', 'PX', 1, 'NX')
-local outOfMemory = probe and string.find(probe.err or '', 'OOM', 1, true) and probe
 include('runGroup')
-return runGroup(function(...) return acquire(outOfMemory, ...) end)
+local group = {}
+return runGroup(function(...) return acquire(group, ...) end)

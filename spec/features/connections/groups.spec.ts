@@ -11,6 +11,7 @@ import { attempt, openSettled, serverAt, useServers } from '../../support/admiss
 import { existsOnAll, existsOnNone, useLocks } from '../../support/locks';
 import { makeBusy } from '../../support/makeBusy';
 import type { RedisServer } from '../../support/RedisServer';
+import { RestrictedServer } from '../../support/RestrictedServer';
 import { until } from '../../support/until';
 
 const KEYS = ['key 1', 'key 2', 'key 3', 'key 4'];
@@ -32,7 +33,7 @@ describe('The calls of one batch', () => {
   const attemptAll = (lock: RedisLock, keys: readonly string[] = KEYS): Promise<unknown[]> =>
     Promise.all(keys.map((key) => attempt(lock, key)));
 
-  async function openBusy(options: object = {}, masters: readonly RedisServer[] = servers): Promise<RedisLock> {
+  async function openBusy(options: object = {}, masters: readonly { port: number }[] = servers): Promise<RedisLock> {
     const lock = await openSettled(locks, masters, { retries: 0, logger: { warn(): void {} }, ...options });
     await makeBusy(lock);
     commands = [];
@@ -110,6 +111,29 @@ describe('The calls of one batch', () => {
     commands = [];
     expect(await attemptAll(lock, ['key a', 'denied', 'key b'])).to.eql([true, alone, true]);
     expect(commands[0]).to.equal('acquire group');
+  });
+
+  it('need no further permission', async () => {
+    await onAll('ACL', 'SETUSER', 'default', 'resetkeys', '~key*', '~other*', `~${GUARD_KEY}`, '~redlock:waiting:*');
+    const lock = await openBusy();
+    await onAll('ACL', 'LOG', 'RESET');
+
+    expect(await attemptAll(lock)).to.eql(KEYS.map(() => true));
+    expect(commands).to.eql(['acquire group']);
+    expect(await onAll('ACL', 'LOG')).to.eql([[], [], []]);
+  });
+
+  it('declare their keys on a server without a run id, because it may forbid other writes', async () => {
+    const standIn = await RestrictedServer.declaredKeys();
+    try {
+      const lock = await openBusy({}, [standIn, ...servers.slice(1)]);
+
+      expect(await attemptAll(lock)).to.eql(KEYS.map(() => true));
+      expect(commands).to.eql(KEYS.map((key) => `acquire ${key}`));
+      await lock.close();
+    } finally {
+      await standIn.stop();
+    }
   });
 
   it('are not granted by masters that have lost their data', async () => {

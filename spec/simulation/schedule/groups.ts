@@ -16,7 +16,7 @@ import {
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
 
-/** One client starts like calls for several keys at once. Those that are granted together are also released together. */
+/** One client starts like calls for several keys at once. Those that are granted together are released together. */
 const crowd: Weighted = {
   weight: 20,
   arbitrary: fc

@@ -47,6 +47,23 @@ export const ACQUIRE_GROUP_ROWS: readonly Row[] = [
     after: { ...GUARD, a: text(OURS), c: text(THEIRS, LONGER) },
   },
   {
+    rule: 'finds out that the master is full although the first key of a group is denied',
+    before: { ...GUARD, a: text(OURS, SHORTER) },
+    server: 'full',
+    acl: WITHOUT_DENIED_KEY,
+    call: group(take('denied'), take('a'), take('b')),
+    reply: [{ error: 'NOPERM' }, 1, { error: 'OOM' }],
+    after: { ...GUARD, a: text(OURS) },
+  },
+  {
+    rule: 'does not take another error of the first call of a group for a full master',
+    before: GUARD,
+    acl: `${WITHOUT_DENIED_KEY} %R~readable`,
+    call: group(take('readable'), take('a')),
+    reply: [{ error: 'NOPERM' }, 1],
+    after: { ...GUARD, a: text(OURS) },
+  },
+  {
     rule: 'fails each call of a group on a replica',
     before: { ...GUARD, b: text(THEIRS) },
     server: 'replica',
