@@ -1,10 +1,13 @@
+import { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
+import { stub } from 'sinon';
 import { MAX_CONCURRENT_ROUNDS } from '../../../lib/quorum/limits/RoundLimiter';
 import Redlock from '../../../lib/redlock';
 import { blockEventLoop } from '../../support/block';
 import { GENEROUS_TIMEOUTS, LONG, useLocks, useMasters } from '../../support/locks';
+import { forEachScript } from '../../support/scriptCalls';
 
 type Call = (key: string) => Promise<unknown>;
 
@@ -23,10 +26,15 @@ describe('A burst of calls', () => {
   afterEach(() => Promise.all(created.splice(0).map((redlock) => redlock.quit())));
 
   async function scriptsPerCall(call: Call, callCount: number, keyCount: number): Promise<number> {
-    await masters[0]?.command('CONFIG', 'RESETSTAT');
-    await Promise.all(Array.from({ length: callCount }, (_, index) => call(`key ${index % keyCount}`)));
-    const stats = String(await masters[0]?.command('INFO', 'commandstats'));
-    return Number(/cmdstat_evalsha:calls=(\d+)/.exec(stats)?.[1]) / callCount;
+    // The server's statistics would count a group of calls as one script.
+    let scriptCount = 0;
+    const write = stub(Socket.prototype, 'write').callsFake(function (this: Socket, ...args) {
+      if (this.remotePort === masters[0]?.port) forEachScript(String(args[0]), (count) => (scriptCount += count));
+      return write.wrappedMethod.apply(this, args);
+    });
+    const calls = Array.from({ length: callCount }, (_, index) => call(`key ${index % keyCount}`));
+    await Promise.all(calls).finally(() => write.restore());
+    return scriptCount / callCount;
   }
 
   // The short delay gives the waiting calls as many retries as the default one does in a process with a CPU limit.
