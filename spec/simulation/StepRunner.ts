@@ -123,7 +123,10 @@ export class StepRunner {
     if (step.kind === 'acquire') {
       // Without the restart guard there are no fencing tokens.
       const request = { ...step, isFenced: step.isFenced && isGuarded };
-      return environment.runIn(client.process, () => client.acquire(request));
+      return environment.runIn(client.process, () => {
+        client.acquire(request);
+        for (const key of step.neighbours ?? []) client.acquire({ ...request, keys: [key] });
+      });
     }
     environment.runIn(client.process, () => client.close());
     environment.schedule(environment.nowMs + step.ms, () => {
@@ -163,7 +166,8 @@ export class StepRunner {
     const { client } = held;
     switch (step.kind) {
       case 'release':
-        return client.release(held);
+        for (const each of step.isAll === true ? [...client.leases] : [held]) client.release(each);
+        return;
       case 'retain':
         return client.releaseAndRetain(held, step.ms ?? KEEP_FOR_MS);
       case 'extend':

@@ -3,20 +3,15 @@ import { ScriptGroup } from '../../lib/master/connection/ScriptGroup';
 import type { DeliberateFault } from './deliberateFaults';
 import { acquire, later, methodOf, replace } from './faultTools';
 import { patchLua } from './patchLua';
-import type { LeaseRequest, Step } from './schedule/Schedule';
 
 /** The first two calls are sent alone, because a connection starts to batch only when it has several in flight. */
-function crowd(client: number, request: Partial<LeaseRequest> = {}): readonly Step[] {
-  return ['a', 'b', 'c', 'd', 'e'].map((key) => acquire(client, { keys: [key], ...request }));
-}
-
-const PAUSE = later(500, { afterMs: 0, kind: 'end-faults', master: 0 });
+const CROWD = acquire(0, { neighbours: ['b', 'c', 'd', 'e'] });
 
 export const GROUP_FAULTS: readonly DeliberateFault[] = [
   {
     name: 'each call of a group gets the reply to the first',
     leadsTo: ['two holders', 'no quorum'],
-    steps: [acquire(1, { keys: ['e'] }), PAUSE, ...crowd(0)],
+    steps: [acquire(1, { keys: ['e'] }), later(500, CROWD)],
     inject: () => {
       const replyAt = methodOf(ScriptGroup.prototype, 'replyAt');
       return replace(ScriptGroup.prototype, 'replyAt', function (this: ScriptGroup, _index, reply) {
@@ -26,8 +21,8 @@ export const GROUP_FAULTS: readonly DeliberateFault[] = [
   },
   {
     name: 'a master reports the last call of a group as done without running it',
-    leadsTo: ['two holders', 'no quorum', 'false release', 'orphan'],
-    steps: crowd(0, { heldMs: 100 }),
+    leadsTo: ['two holders', 'no quorum'],
+    steps: [CROWD],
     rewrite: patchLua(
       'lib/runGroup.lua',
       '    local succeeded, reply = pcall(',
@@ -37,7 +32,7 @@ export const GROUP_FAULTS: readonly DeliberateFault[] = [
   {
     name: 'each call of a group of releases uses the first key',
     leadsTo: ['false release', 'orphan'],
-    steps: crowd(0, { heldMs: 100 }),
+    steps: [CROWD, { afterMs: 100, kind: 'release', nth: 0, isAll: true }],
     rewrite: patchLua(
       'release.lua',
       'return runGroup(release)',

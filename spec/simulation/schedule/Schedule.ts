@@ -75,7 +75,8 @@ export type Step = { readonly afterMs: number } & (
 /** A call by a client. `nth` selects among all leases that are held at that time, or among all waiting calls. */
 export type ClientAction =
   | ({ readonly kind: 'acquire'; readonly client: number } & LeaseRequest)
-  | { readonly kind: 'release'; readonly nth: number }
+  /** With `isAll`, the holder releases all of its leases in the same tick, so that the releases can form a group. */
+  | { readonly kind: 'release'; readonly nth: number; readonly isAll?: boolean }
   /** Releases a lease with `keepFor`, which is 400 ms by default. */
   | { readonly kind: 'retain'; readonly nth: number; readonly ms?: number }
   | { readonly kind: 'cancel'; readonly nth: number }
@@ -86,6 +87,8 @@ export type ClientAction =
 
 export interface LeaseRequest {
   readonly keys: readonly string[];
+  /** For each of these keys, the client starts a like call in the same tick, so that the calls can form a group. */
+  readonly neighbours?: readonly string[];
   readonly ttlMs: number;
   /** How long the client waits; 0 for one attempt. */
   readonly timeoutMs: number;

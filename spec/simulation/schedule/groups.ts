@@ -14,27 +14,24 @@ import {
   type Weighted,
 } from './steps';
 
-const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
+const key = fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f');
 
-/** One client starts like calls for several keys at once. Those that are granted together are released together. */
+/** One client starts like calls for several keys at once. */
 const crowd: Weighted = {
   weight: 20,
-  arbitrary: fc
-    .tuple(
-      fc.array(fc.constantFrom(...KEYS), { minLength: 4, maxLength: 8 }),
-      step('acquire', {
-        client,
-        ttlMs,
-        timeoutMs: fc.constantFrom(0, 0, 200, 1000),
-        isRenewed: fc.boolean(),
-        isFenced: fc.boolean(),
-        heldMs: fc.oneof(fc.constant(null), shortMs, shortMs),
-      }),
-    )
-    .map(([keys, call]) => keys.map((key) => ({ ...call, keys: [key] }))),
+  arbitrary: step('acquire', {
+    client,
+    keys: key.map((name) => [name]),
+    neighbours: fc.array(key, { minLength: 3, maxLength: 7 }),
+    ttlMs,
+    timeoutMs: fc.constantFrom(0, 0, 200, 1000),
+    isRenewed: fc.boolean(),
+    isFenced: fc.boolean(),
+    heldMs: fc.oneof(fc.constant(null), shortMs),
+  }),
 };
 
-const actions = [crowd, { weight: 3, arbitrary: step('release', { nth }) }];
+const actions = [crowd, { weight: 10, arbitrary: step('release', { nth, isAll: fc.constantFrom(true, true, false) }) }];
 
 /** Busy clients, whose acquires and releases reach the masters in groups. See `ScriptGroup`. */
 export const groups: fc.Arbitrary<Schedule> = fc.record({
