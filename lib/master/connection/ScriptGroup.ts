@@ -41,7 +41,7 @@ export class ScriptGroup {
     return isAlike;
   }
 
-  /** A group declares one key, like each of its calls. A single call is sent as it is. */
+  /** The guard record as the only key, the size of a call, and then all calls. A single call is sent as it is. */
   get args(): readonly ScriptArgument[] {
     const first: Arguments = this.first.request.args;
     if (this.tries.length === 1) return first;
