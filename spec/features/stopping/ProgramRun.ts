@@ -9,6 +9,13 @@ export const RESULT = 'the result';
 
 type Event = 'shutdown' | 'loss';
 
+const REASONS: Readonly<Record<Program['reason'], () => unknown>> = {
+  'the default': () => undefined,
+  'a timeout': () => new DOMException('The operation was aborted due to timeout', 'TimeoutError'),
+  'an Error': () => new Error('a deployment'),
+  'a string': () => 'SIGTERM',
+};
+
 /** What a call knows of the one around it. */
 interface Caller {
   readonly lease: Lease;
@@ -27,10 +34,13 @@ export interface CallRecord {
   readonly wasStoppedAtStart: boolean;
   readonly stops: readonly Event[];
   readonly isLost: boolean;
+  readonly reason: Program['reason'];
+  /** Whether the callback has thrown the shutdown's reason itself, and whether the call has. */
+  readonly threwReason: { readonly callback: boolean; readonly call: boolean };
   readonly callback: 'not started' | 'returned' | 'threw its abort' | 'threw an inner error';
   readonly outcome: PromiseSettledResult<unknown>;
   /** These are read at once, because they change when the error leaves an enclosing callback. */
-  readonly error: { code?: unknown; status?: unknown; result?: unknown; key?: unknown; isRefusal: boolean } | null;
+  readonly error: (Record<'name' | 'code' | 'status' | 'result' | 'key', unknown> & { isRefusal: boolean }) | null;
   /** Whether another host would skip the job now. Null for other methods. */
   readonly countsAsRun: boolean | null;
 }
@@ -51,8 +61,8 @@ async function start(locker: Locker, { method }: Call, work: (lease: Lease) => P
 }
 
 function describeError(error: unknown): CallRecord['error'] {
-  const { code, status, result, details } = error as Record<string, unknown> & { details?: { key?: unknown } };
-  return { code, status, result, key: details?.key, isRefusal: isRefusal(error) };
+  const { name, code, status, result, details } = error as Record<string, unknown> & { details?: { key?: unknown } };
+  return { name, code, status, result, key: details?.key, isRefusal: isRefusal(error) };
 }
 
 export class ProgramRun {
@@ -84,7 +94,7 @@ export class ProgramRun {
       timeout: key === BUSY_KEY ? 0 : LONG,
     };
 
-    const state: { callback: CallRecord['callback']; root?: Lease } = { callback: 'not started' };
+    const state: { callback: CallRecord['callback']; root?: Lease; thrown?: unknown } = { callback: 'not started' };
     const work = async (lease: Lease): Promise<string> => {
       state.root = parent?.root ?? lease;
       const self = { lease, kind, key, root: state.root, stops };
@@ -96,6 +106,9 @@ export class ProgramRun {
           state.callback = 'threw an inner error';
           await this.#takeStep(call, step, self);
         }
+      } catch (error) {
+        state.thrown = error;
+        throw error;
       } finally {
         this.#holders.pop();
       }
@@ -105,6 +118,7 @@ export class ProgramRun {
 
     const wasStoppedAtStart = stops().length > 0;
     const [outcome] = await Promise.allSettled([start(lockerOf(this.lock, kind, key, options), call, work)]);
+    const isReason = (error: unknown): boolean => error !== undefined && error === this.shutdown.signal.reason;
     this.records.push({
       call,
       key: kind === 'list' ? `${key},${key}/second` : key,
@@ -112,6 +126,11 @@ export class ProgramRun {
       wasStoppedAtStart,
       stops: stops(),
       isLost: (state.root ?? parent?.root)?.wasLost ?? false,
+      reason: this.program.reason,
+      threwReason: {
+        callback: isReason(state.thrown),
+        call: outcome.status === 'rejected' && isReason(outcome.reason),
+      },
       callback: state.callback,
       outcome,
       error: outcome.status === 'rejected' ? describeError(outcome.reason) : null,
@@ -141,9 +160,9 @@ export class ProgramRun {
   }
 
   async #takeStep({ skipsRefusals }: Call, step: Call | null, self: Caller): Promise<void> {
-    const { shutdownAtStep, lossAtStep, victim } = this.program;
+    const { shutdownAtStep, reason, lossAtStep, victim } = this.program;
     const number = this.#stepCount++;
-    if (number === shutdownAtStep) this.shutdown.abort(new Error('a deployment'));
+    if (number === shutdownAtStep) this.shutdown.abort(REASONS[reason]());
     if (number === lossAtStep) await this.#lose(this.#holders[victim] ?? self);
     try {
       if (step !== null) await this.#call(step, self);

@@ -25,6 +25,7 @@ export interface Program {
   readonly call: Call;
   /** The steps of all callbacks are counted together. */
   readonly shutdownAtStep: number | null;
+  readonly reason: 'the default' | 'a timeout' | 'an Error' | 'a string';
   readonly lossAtStep: number | null;
   /** Chooses the lock that is lost, among those that are held at that step. */
   readonly victim: number;
@@ -54,6 +55,7 @@ function calls(depth: number): fc.Arbitrary<Call> {
 export const programs: fc.Arbitrary<Program> = fc.record({
   call: calls(0),
   shutdownAtStep: fc.option(fc.nat(5), { freq: 4 }),
+  reason: fc.constantFrom('the default', 'a timeout', 'an Error', 'a string'),
   lossAtStep: fc.option(fc.nat(5), { freq: 2 }),
   victim: fc.nat(MAX_DEPTH),
 });

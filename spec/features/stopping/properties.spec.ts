@@ -4,7 +4,7 @@ import { expect } from 'chai';
 import * as fc from 'fast-check';
 import { useLocks } from '../../support/locks';
 import { SEED } from '../../support/seed';
-import { programs } from './drawnCalls';
+import { type Program, programs } from './drawnCalls';
 import { BUSY_KEY, type CallRecord, ProgramRun, RESULT } from './ProgramRun';
 
 const RUNS = 300;
@@ -18,6 +18,8 @@ const allowedCodes = ({ isLost, stops }: CallRecord): readonly string[] =>
 const hasCallback = ({ call, callback }: CallRecord): boolean =>
   call.method !== 'acquire' && callback !== 'not started';
 
+const threwOwnError = ({ reason, threwReason }: CallRecord): boolean => reason === 'an Error' && threwReason.callback;
+
 describe('In any nesting of calls, and whatever their callbacks read,', () => {
   const open = useLocks(Infinity).opener(() => ({ connections: 'memory://stops' }), { logger: { warn(): void {} } });
 
@@ -26,12 +28,13 @@ describe('In any nesting of calls, and whatever their callbacks read,', () => {
     title: string,
     applies: (record: CallRecord) => boolean,
     check: (record: CallRecord) => void,
+    drawn = programs,
   ): void {
     it(title, async () => {
       const [lock, otherHost] = [await open(), await open()];
       await otherHost.mutex(BUSY_KEY).acquire();
       let checkedCount = 0;
-      const holds = fc.asyncProperty(programs, async (program) => {
+      const holds = fc.asyncProperty(drawn, async (program) => {
         const run = new ProgramRun(program, lock, otherHost);
         await run.run();
         for (const record of run.records.filter(applies)) {
@@ -63,11 +66,54 @@ describe('In any nesting of calls, and whatever their callbacks read,', () => {
 
   property(
     'a callback that throws the abort of its signal makes its call throw the code of the cause',
-    (record) => hasCallback(record) && record.callback === 'threw its abort',
+    (record) => hasCallback(record) && record.callback === 'threw its abort' && !threwOwnError(record),
     (record) => {
       expect(record.error).to.include({ result: undefined, status: 500 });
       expect(record.error?.code).to.be.oneOf(allowedCodes(record));
     },
+  );
+
+  for (const reason of ['the default', 'a timeout', 'an Error', 'a string'] as const) {
+    const throwsReason = (record: CallRecord): boolean =>
+      hasCallback(record) && record.threwReason.callback && record.stops.includes('shutdown');
+    /** Few programs would otherwise have a callback that throws the reason, and fewer still a loss before that. */
+    const focused = (isLost: boolean): fc.Arbitrary<Program> =>
+      programs.map(({ call, shutdownAtStep, victim }) => ({
+        call: { ...call, stopOn: ['shutdown'], habit: 'throws the reason' },
+        reason,
+        shutdownAtStep: shutdownAtStep ?? 0,
+        lossAtStep: isLost ? (shutdownAtStep ?? 0) : null,
+        victim,
+      }));
+
+    property(
+      `a callback that throws ${reason} as the reason of its stop ${reason === 'an Error' ? 'passes it on' : 'gets STOPPED'}`,
+      throwsReason,
+      ({ threwReason, error }) => {
+        expect(threwReason.call).to.equal(reason === 'an Error');
+        expect(error?.code).to.equal(reason === 'an Error' ? undefined : 'STOPPED');
+      },
+      focused(false),
+    );
+
+    property(
+      `a callback that throws ${reason} as the reason of its stop gets LOCK_LOST if its lock is lost too`,
+      (record) => throwsReason(record) && record.isLost,
+      ({ error }) => expect(error).to.include({ code: 'LOCK_LOST', name: 'LOCK_LOST' }),
+      focused(true),
+    );
+  }
+
+  property(
+    'STOPPED is named AbortError unless its reason is a timeout',
+    ({ error }) => error?.code === 'STOPPED',
+    ({ reason, error }) => expect(error?.name).to.equal(reason === 'a timeout' ? 'STOPPED' : 'AbortError'),
+  );
+
+  property(
+    'LOCK_LOST is never named AbortError',
+    ({ error }) => error?.code === 'LOCK_LOST',
+    ({ error }) => expect(error?.name).to.equal('LOCK_LOST'),
   );
 
   property(
