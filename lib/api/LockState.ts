@@ -45,7 +45,8 @@ export class LockState {
     return session?.observer ?? new Observer(this.#references, this.#config.name, this.#config.observers());
   }
 
-  setConfig(config: LockConfig): void {
+  configure(settings: unknown, options: object | null): void {
+    const config = parseConfig(settings, options, this.#config);
     rejectDroppedSafetyOptions(this.#config, config);
     this.#config = config;
     this.lifecycle.onConfigured();
