@@ -1,7 +1,7 @@
 /** Turns events into log messages for a Pip.Services logger, the `logger` option or `process.emitWarning`. */
 import { type ILogger, LogLevel } from '../contract/component';
-import { toContext } from '../contract/Context';
-import { abridgeKey, printable } from '../contract/printable';
+import { toContext, traceIdOf } from '../contract/Context';
+import { abridge, abridgeKey, printable } from '../contract/printable';
 import type { EventSink, LockEvent } from './LockEvent';
 import { WarningHistory } from './WarningHistory';
 
@@ -12,6 +12,9 @@ export type PlainLogger = {
 
 /** While a fault lasts or keeps recurring, it is logged once in this time. */
 export const FAULT_QUIET_MS = 60_000;
+
+/** A trace ID often comes from a request's header, so a client decides how long it is. */
+const MAX_TRACE_ID_LENGTH = 128;
 
 /**
  * The fallback if there is no logger: emits warnings through `process.emitWarning`. It leaves out repetitions of a
@@ -25,12 +28,13 @@ export function processWarningSink(prefix: string): EventSink {
     const message = isBack ? `Redis master ${event.label} can vote again` : formatWarning(event);
     if (message === null) return;
     if ((event.kind === 'gone' || event.kind === 'lost') && !losses.admit(message, FAULT_QUIET_MS)) return;
+    const line = prefix + message + traceIdSuffix(event);
     if (event.kind === 'warning' && event.code !== undefined) {
       // Only a warning that is emitted as an Error can carry fields other than its code.
       const { code, ttlMs } = event;
-      return process.emitWarning(Object.assign(new Error(prefix + message), { name: 'RedisLockWarning', code, ttlMs }));
+      return process.emitWarning(Object.assign(new Error(line), { name: 'RedisLockWarning', code, ttlMs }));
     }
-    process.emitWarning(prefix + message, 'RedisLockWarning', event.kind === 'warning' ? undefined : event.kind);
+    process.emitWarning(line, 'RedisLockWarning', event.kind === 'warning' ? undefined : event.kind);
   };
 }
 
@@ -146,8 +150,14 @@ export function plainLoggerSink(logger: PlainLogger, prefix: string): EventSink 
     // With its syslog levels, winston has `warning` in place of `warn`.
     const warn = logger.warn ?? logger.warning;
     const write = { error: logger.error ?? warn, warn, info: logger.info, debug: logger.debug }[line.level];
-    return write?.call(logger, prefix + line.text + cause);
+    return write?.call(logger, prefix + line.text + cause + traceIdSuffix(event));
   };
+}
+
+/** A Pip.Services logger gets the context itself. Any other has only the text to tell which request a line is about. */
+function traceIdSuffix(event: LockEvent): string {
+  const traceId = 'context' in event ? traceIdOf(event.context) : undefined;
+  return traceId === undefined ? '' : ` (trace ID ${printable(abridge(traceId, MAX_TRACE_ID_LENGTH))})`;
 }
 
 /** The methods of a Pip.Services logger have the usual names, but take a context before the message. */

@@ -1,0 +1,54 @@
+import { expect } from 'chai';
+import sinon from 'sinon';
+import { Context } from '../../../lib';
+import type { ContextLike } from '../../../lib/contract/Context';
+import type { LockEvent } from '../../../lib/observe/LockEvent';
+import { Observer } from '../../../lib/observe/Observer';
+
+const eventsOf = (context: ContextLike): readonly LockEvent[] => [
+  { kind: 'lost', context, key: 'key', why: 'it has expired' },
+  { kind: 'gone', context, key: 'key', how: 'expired' },
+  { kind: 'not-extended', context, key: 'key', why: 'no quorum', cause: 'timeout' },
+  { kind: 'warning', context, message: 'a warning' },
+  { kind: 'warning', context, message: 'a short TTL', code: 'ttl-too-short', ttlMs: 10 },
+];
+
+describe('The trace ID of a call', () => {
+  afterEach(() => sinon.restore());
+
+  for (const hasLogger of [true, false]) {
+    describe(hasLogger ? 'in a plain logger' : 'in a process warning', () => {
+      function linesOf(events: readonly LockEvent[]): readonly string[] {
+        const lines: string[] = [];
+        const warn = (line: string | Error): void => void lines.push(typeof line === 'string' ? line : line.message);
+        sinon.stub(process, 'emitWarning').callsFake(warn);
+        const observer = new Observer(null, null, { logger: hasLogger ? { warn } : null, counters: null });
+        for (const event of events) observer.emit(event);
+        sinon.restore();
+        return lines;
+      }
+
+      it('ends each line, and leaves the rest as it is', () => {
+        const plain = linesOf(eventsOf(null));
+        const expected = plain.map((line) => `${line} (trace ID request-1)`);
+
+        expect(plain).to.have.length(5);
+        expect(plain.join()).not.to.include('trace ID');
+        expect(linesOf(eventsOf('request-1'))).to.eql(expected);
+        expect(linesOf(eventsOf(Context.fromTraceId('request-1')))).to.eql(expected);
+      });
+
+      it('stays on one short line', () => {
+        const [line] = linesOf([{ kind: 'warning', context: `a\nb\u001b${'c'.repeat(100_000)}`, message: 'text' }]);
+
+        expect(line).to.equal(`text (trace ID a\\u000ab\\u001b${'c'.repeat(124)}...)`);
+      });
+
+      it('does not make a repeated warning count as a new one', () => {
+        const repeated = (context: string): readonly LockEvent[] => eventsOf(context).slice(hasLogger ? 2 : 0, 3);
+
+        expect(linesOf([...repeated('first'), ...repeated('second')])).to.eql(linesOf(repeated('first')));
+      });
+    });
+  }
+});
