@@ -35,8 +35,9 @@ interface WarningOptions extends Partial<WarningFields> {
  * and to OpenTelemetry. Their errors are ignored, because a broken logger must not make a lock operation fail.
  */
 export class Observer {
-  readonly #sinks: readonly EventSink[];
-  readonly #sinksWithoutLogs: readonly EventSink[];
+  readonly #logs: readonly EventSink[];
+  /** The counters, the tracers and OpenTelemetry. */
+  readonly #meters: readonly EventSink[];
   readonly #history = new WarningHistory();
   readonly hasCounters: boolean;
   /** Null unless repeated warnings are being suppressed. */
@@ -56,25 +57,32 @@ export class Observer {
       ...new Set([...find<PlainCounters>('counters'), ...(options.counters ? [options.counters] : [])]),
     ];
     counters.forEach(startCounters);
-    this.#sinksWithoutLogs = [
+    this.#meters = [
       ...counters.map((component) => countersSink(component, name)),
       ...find<ITracer>('tracer').map(tracerSink),
-      diagnosticsChannelSink,
       (event) => instrumentation.telemetry?.record(event),
     ];
     if (logs.length === 0) logs.push(processWarningSink(prefix));
-    this.#sinks = [...logs.map(limitLosses), ...this.#sinksWithoutLogs];
+    this.#logs = logs.map(limitLosses);
     this.hasCounters = counters.length > 0;
   }
 
   emit(event: LockEvent): void {
-    for (const sink of this.#isRepetition(event) ? this.#sinksWithoutLogs : this.#sinks) {
-      try {
-        ignoreRejection(sink(event));
-      } catch {
-        // There is nowhere to report this: the failing sink may be the logger itself.
-      }
+    this.#announce(event);
+    deliver(event, this.#meters);
+  }
+
+  /** The log and the diagnostics channels name each key of a list. It is one lock, so the metrics count it once. */
+  emitForKeys(keys: readonly string[], eventOf: (key: string) => LockEvent): void {
+    for (const key of keys) {
+      if (key === keys[0]) this.emit(eventOf(key));
+      else this.#announce(eventOf(key));
     }
+  }
+
+  #announce(event: LockEvent): void {
+    if (!this.#isRepetition(event)) deliver(event, this.#logs);
+    diagnosticsChannelSink(event);
   }
 
   /**
@@ -113,5 +121,15 @@ export class Observer {
   /** Like {@link warnOnce}, for advice about a server's settings, which the command keeps out of cron's mail. */
   warnAboutSettings(message: string, cause = message): void {
     this.warnOnce(message, cause, null, { code: 'server-settings' });
+  }
+}
+
+function deliver(event: LockEvent, sinks: readonly EventSink[]): void {
+  for (const sink of sinks) {
+    try {
+      ignoreRejection(sink(event));
+    } catch {
+      // There is nowhere to report this: the failing sink may be the logger itself.
+    }
   }
 }

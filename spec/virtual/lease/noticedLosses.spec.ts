@@ -1,4 +1,5 @@
 /** The holder and the operator learn of a loss, whatever the holder has done with its lease. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { expect } from 'chai';
 import { createSandbox } from 'sinon';
 import { type Lease, type Locker, oncePer, type RedisLock } from '../../../lib';
@@ -8,6 +9,7 @@ import { permitKey } from '../../../lib/protocol/lockKinds';
 import { Rounds } from '../../../lib/quorum/Rounds';
 import { GUARD_MS, hasKey, SETTLING_MS, useVirtualMasters } from '../../support/virtualMasters';
 
+const LOST_CHANNEL = 'pip-services4-redlock-node:lost';
 const TTL_MS = 900;
 const INTERVAL_MS = TTL_MS / 3;
 
@@ -22,14 +24,19 @@ describe('The loss of a lock', () => {
   const masters = useVirtualMasters();
   const sandbox = createSandbox();
   let warnings: string[];
-  let reports: () => readonly LockEvent[];
+  let published: LockEvent[];
+  const onLoss = (event: unknown): void => void published.push(event as LockEvent);
+  const reports = (): readonly LockEvent[] => published.filter(({ kind }) => kind !== 'forced');
 
   beforeEach(() => {
     warnings = [];
-    const emit = sandbox.spy(Observer.prototype, 'emit');
-    reports = () => emit.args.flat().filter(({ kind }) => kind === 'lost' || kind === 'gone');
+    published = [];
+    subscribe(LOST_CHANNEL, onLoss);
   });
-  afterEach(() => sandbox.restore());
+  afterEach(() => {
+    unsubscribe(LOST_CHANNEL, onLoss);
+    sandbox.restore();
+  });
 
   const open = (masterCount = 3): Promise<RedisLock> =>
     masters.open({ logger: { warn: (message: string) => warnings.push(message) } }, masterCount);
