@@ -10,8 +10,14 @@
  * - SETRANGE. Without it, a long list of readers gets no index, which only makes read locks slower.
  */
 import { defineScript, escapeGlob, type ScriptArgument } from './Script';
-import { CHANNEL_PREFIX, GUARD_KEY, HASH_TAG_PATTERN, INTERNAL_KEY_PATTERN, QUEUE_PREFIX } from './constants';
-import { newProbeKey } from './probeWrites';
+import {
+  CHANNEL_PREFIX,
+  GUARD_KEY,
+  HASH_TAG_PATTERN,
+  INTERNAL_KEY_PATTERN,
+  PROBE_KEY_PREFIX,
+  QUEUE_PREFIX,
+} from './constants';
 import { LUA } from './scripts.generated';
 
 const TRIVIAL_SCRIPT = defineScript('return 1');
@@ -68,9 +74,8 @@ export function permissionChecks(
   isNotifying: boolean,
   hashTag: string,
 ): readonly PermissionCheck[] {
-  // The key is random because a fixed one could be in use. It is reused for every connection, because each denied key
-  // adds an entry to the server's ACL LOG.
-  const key = hashTag + newProbeKey(keyPrefix);
+  // No lock may have this name. All connections use the same one, because each denied key adds an entry to the ACL LOG.
+  const key = `${hashTag}${keyPrefix}${PROBE_KEY_PREFIX}handshake`;
   // The patterns are suggested to the operator, and one rule should cover all three voting slots of a cluster.
   const anyHashTag = hashTag === '' ? '' : HASH_TAG_PATTERN;
   const keyPattern = keyPrefix === '' && hashTag === '' ? null : `~${anyHashTag}${aclPatternFor(keyPrefix)}`;

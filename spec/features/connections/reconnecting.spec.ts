@@ -118,6 +118,19 @@ describe('A new connection', () => {
     expect(await statistic('cmdstat_script\\|load:.*rejected_calls=')).to.equal(1);
   });
 
+  it('adds no entry to the ACL LOG of a user who may lock only some keys', async () => {
+    const credential = await createUser('resetkeys', '~key', '~redlock:guard');
+    const entryCount = async (): Promise<number> => ((await admin.call('ACL', 'LOG', 128)) as unknown[]).length;
+    const lock = await open(credential);
+    const firstCount = await entryCount();
+    await reconnect(lock);
+    await reconnect(lock);
+    await open(credential);
+
+    expect(firstCount).to.be.above(0);
+    expect(await entryCount()).to.equal(firstCount);
+  });
+
   it('outlasts node_timeout, although the master is reported as unavailable by then', async () => {
     const lock = await open({}, { node_timeout: 1000 });
     const master = () => lock.getStatus().masters[0];
