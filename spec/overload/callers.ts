@@ -28,6 +28,7 @@ type Connections = { readonly host: string; readonly port: number }[];
 export const CALLERS = {
   'the default wait': (connections) => withLockCaller(connections, {}),
   'a timeout of 5 s': (connections) => withLockCaller(connections, { timeout: 5_000 }),
+  'a timeout of 60 s': (connections) => withLockCaller(connections, { timeout: 60_000 }),
   'single attempts': (connections) =>
     facadeCaller(connections, {}, async (lock, { keys: [key], holdMs, ttlMs = DEFAULT_TTL_MS }) => {
       if (await lock.tryAcquireLock(null, key, ttlMs)) await releaseAfter(holdMs, lock, key);

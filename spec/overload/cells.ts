@@ -27,6 +27,8 @@ export interface Cell {
     | 'a semaphore'
     | 'one distant master'
     | 'mostly renewals'
+    /** One process starts thousands of calls for free keys when the event begins. Only those are judged. */
+    | 'a backlog of one process'
     | 'a TTL of 1 s'
     | 'a TTL of 2 s'
     | 'slow replies after each'
@@ -77,6 +79,14 @@ const VARIANTS: readonly Cell[] = [
   { ...TYPICAL_CELL, variant: 'one distant master' },
   { ...TYPICAL_CELL, variant: 'mostly renewals' },
 ];
+
+const BACKLOG_CELL: Cell = {
+  masters: 3,
+  loadPercent: 0,
+  event: hang(3_000, 3),
+  caller: 'a timeout of 60 s',
+  variant: 'a backlog of one process',
+};
 
 const IDLE_CELL: Cell = { ...TYPICAL_CELL, masters: 1, loadPercent: 0, event: { kind: 'repeated stall', ms: 1_200 } };
 
@@ -154,7 +164,7 @@ export function cells(isWhole: boolean): readonly Cell[] {
     ),
   );
   const special = [...IDLE_CELLS, BUSY_STALLING_CELL, ...SLOW_CELLS, ...LARGE_FLEET_CELLS, ...SHORT_TTL_CELLS];
-  return [...combinations, ...VARIANTS, ...special, ...REPEATING_CELLS];
+  return [...combinations, ...VARIANTS, ...special, ...REPEATING_CELLS, BACKLOG_CELL];
 }
 
 /** How soon after the end of the event, or after the start of one that lasts, the calls must succeed again. */

@@ -16,7 +16,10 @@ const isStalling = ({ event }: Cell): boolean => event.kind === 'repeated stall'
 
 const hasShortTtl = ({ variant }: Cell): boolean => variant === 'a TTL of 2 s';
 
-const isUnusual = (cell: Cell): boolean => cell.variant !== undefined && cell.masters > 1 && !hasShortTtl(cell);
+const hasBacklog = ({ variant }: Cell): boolean => variant === 'a backlog of one process';
+
+const isUnusual = (cell: Cell): boolean =>
+  cell.variant !== undefined && cell.masters > 1 && !hasShortTtl(cell) && !hasBacklog(cell);
 
 /** The floors are percentages of the judged calls, and of all calls from the start of the event. */
 export type Group = readonly [
@@ -35,6 +38,7 @@ export const GROUPS: readonly Group[] = [
   ['an event among locks with a short TTL', 99, 50, hasShortTtl],
   ['an event among 20 processes', 99, 82, ({ variant }) => variant === '20 processes'],
   ['an event among callers that repeat single attempts', 99, 90, isRepeating],
+  ['a hang that meets a backlog of one process', 100, 100, hasBacklog],
   ['the stalls of a busy master', 90, 90, (cell) => isStalling(cell) && cell.loadPercent > 0],
   ['the stalls of an idle master', 100, 100, (cell) => isStalling(cell) && cell.loadPercent === 0],
   ['the start of a steady delay', 100, 78, (cell) => isPlain(cell, 'steady delay')],

@@ -16,6 +16,9 @@ const GRACE_MS = 5_000;
 /** The pause between the slow commands of another client, in which a server turns to its other connections. */
 const COMMAND_GAP_MS = 6;
 
+/** A bulk job, for which its masters need 10 s. */
+const BACKLOG = { calls: 3_000, capacity: 300 };
+
 export interface CellResult {
   /** Of the judged calls, which shows whether the fleet has recovered. */
   readonly servedPercent: number;
@@ -46,6 +49,7 @@ function sizeOf({ loadPercent, variant }: Cell): FleetSize {
 export function runCell(cell: Cell, seed: number): CellResult {
   if (cell.event.kind === 'repeated stall') return runStalls(cell, seed);
   const { variant } = cell;
+  if (variant === 'a backlog of one process') return runBacklog(cell, seed);
   const { capacity, processes, load } = sizeOf(cell);
   const fleet = new Fleet(seed, cell.masters, capacity);
   if (variant === 'one distant master') fleet.servers.at(-1)?.slowness.begin(150, Infinity);
@@ -90,6 +94,19 @@ function runStalls(cell: Cell, seed: number): CellResult {
     return [...duringStall, ...offer(periodMs - event.ms)];
   });
   fleet.advance(GRACE_MS);
+  return resultOf(fleet, calls, []);
+}
+
+/** The job has twice the time that the masters need for it. */
+function runBacklog({ masters, event, caller }: Cell, seed: number): CellResult {
+  const fleet = new Fleet(seed, masters, BACKLOG.capacity);
+  fleet.addProcess(caller);
+  fleet.holdLocks(10);
+  for (const server of fleet.servers) server.hang(event.ms);
+  const calls = Array.from({ length: BACKLOG.calls }, (_, index) =>
+    fleet.call((job) => job.run({ keys: [`orders/${index}`], holdMs: 0 })),
+  );
+  fleet.advance(event.ms + (2_000 * BACKLOG.calls) / BACKLOG.capacity);
   return resultOf(fleet, calls, []);
 }
 

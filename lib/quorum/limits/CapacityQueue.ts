@@ -1,4 +1,10 @@
-import { WakeableTimer } from '../../runtime/WakeableTimer';
+import { WakeableTimer, type WakeReason } from '../../runtime/WakeableTimer';
+
+/** A call whose wait ends at its signal, or at {@link CapacityQueue.recheck} if it has been cancelled in another way. */
+export interface Cancellable {
+  readonly signal: AbortSignal | null;
+  readonly isCancelled: boolean;
+}
 
 /** Callers that are waiting for capacity, in order of arrival. */
 export class CapacityQueue {
@@ -6,10 +12,6 @@ export class CapacityQueue {
   readonly #waiters = new Set<WakeableTimer>();
   /** Kept between calls, because a new iterator would have to skip all the deleted entries at the front of the Set. */
   readonly #cursor = this.#waiters.values();
-
-  get isClosed(): boolean {
-    return this.#isClosed;
-  }
 
   get isEmpty(): boolean {
     return this.#waiters.size === 0;
@@ -21,31 +23,40 @@ export class CapacityQueue {
    * @returns whether the caller may start its round. If so, it already counts against the limit, and must leave it
    *   afterwards.
    */
-  async wait(deadlineMs = Infinity, signal: AbortSignal | null = null, excludedMs = (): number => 0): Promise<boolean> {
+  async wait(deadlineMs = Infinity, call: Cancellable | null = null, excludedMs = (): number => 0): Promise<boolean> {
     if (this.#isClosed) return false;
     const waiter = new WakeableTimer();
-    this.#waiters.add(waiter);
     let dueMs = Math.max(deadlineMs, performance.now());
     let countedMs = excludedMs();
-    let reason = await waiter.sleep(deadlineMs, signal);
+    let reason = await this.#sleep(waiter, deadlineMs, call);
     while (reason === 'timeout' && !this.#isClosed) {
       const extraMs = excludedMs() - countedMs;
       if (dueMs + extraMs <= Math.max(dueMs, performance.now())) break;
       countedMs += extraMs;
       dueMs += extraMs;
-      this.#waiters.add(waiter);
-      reason = await waiter.sleep(dueMs, signal);
+      reason = await this.#sleep(waiter, dueMs, call);
     }
     if (reason === 'timeout' && !this.#isClosed) {
-      // A timer that fires late reveals a stall, during which no round could end. Extend the wait by that much. `next`
-      // may have dropped the waiter between its two sleeps, so add it again.
+      // A timer that fires late reveals a stall, during which no round could end. Extend the wait by that much.
       const nowMs = performance.now();
       const stalledMs = nowMs - dueMs;
-      this.#waiters.add(waiter);
-      reason = await waiter.sleep(nowMs + stalledMs, signal);
+      reason = await this.#sleep(waiter, nowMs + stalledMs, call);
     }
     if (reason !== 'ready') this.#waiters.delete(waiter);
     return reason === 'ready';
+  }
+
+  /** `next` may have dropped the waiter since its last sleep, so each sleep adds it again. */
+  async #sleep(waiter: WakeableTimer, untilMs: number, call: Cancellable | null): Promise<WakeReason> {
+    this.#waiters.add(waiter);
+    const reason = await waiter.sleep(untilMs, call?.signal ?? null);
+    if (reason !== 'recheck') return reason;
+    return this.#isClosed || call?.isCancelled === true ? 'cancelled' : this.#sleep(waiter, untilMs, call);
+  }
+
+  /** Lets each call find out whether a drain has cancelled it. The others, such as a holder's, keep their places. */
+  recheck(): void {
+    for (const waiter of this.#waiters) waiter.wake('recheck');
   }
 
   /** Wakes the first caller that is still waiting, and returns whether there was one. */

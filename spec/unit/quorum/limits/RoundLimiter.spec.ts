@@ -79,7 +79,7 @@ describe('RoundLimiter', () => {
     const roundLimiter = newRoundLimiter(1);
     roundLimiter.tryEnter();
     const controller = new AbortController();
-    const acquire = roundLimiter.acquireQueue.wait(Infinity, controller.signal);
+    const acquire = roundLimiter.acquireQueue.wait(Infinity, { signal: controller.signal, isCancelled: false });
     for (let index = 0; index <= 256; index += 1) void roundLimiter.priorityQueue.wait();
     for (let index = 0; index < 256; index += 1) roundLimiter.leave();
     controller.abort();
@@ -108,7 +108,7 @@ describe('RoundLimiter', () => {
     const cancel = new AbortController();
     const [late, cancelled] = [
       roundLimiter.acquireQueue.wait(0, null),
-      roundLimiter.acquireQueue.wait(Infinity, cancel.signal),
+      roundLimiter.acquireQueue.wait(Infinity, { signal: cancel.signal, isCancelled: false }),
     ];
     const next = roundLimiter.acquireQueue.wait();
     cancel.abort();
