@@ -53,15 +53,10 @@ describe('The missing permissions of an ACL user', () => {
     expect(missingAfter("ERR unknown command 'TIME'", ['time'])).to.equal(null);
   });
 
-  it('are probed with a random key under the key prefix', () => {
-    const [first, second] = [0, 1].map(() => {
-      const checks = permissionChecks('app:', GUARD_WITH_PROOF, true, '');
-      return checks.find(({ permission }) => permission === '+get')?.command[1];
-    });
-    expect(first).to.match(/^app:redlock:rights:./);
-    expect(second)
-      .to.match(/^app:redlock:rights:./)
-      .and.not.to.equal(first);
+  it('are probed with a reserved key under the key prefix', () => {
+    const checks = permissionChecks('app:', GUARD_WITH_PROOF, true, '');
+
+    expect(checks.find(({ permission }) => permission === '+get')?.command[1]).to.equal('app:redlock:rights:handshake');
   });
 
   it('include those for the guard record only if the restart guard needs them', () => {
