@@ -33,10 +33,10 @@ export class ScriptGroup {
 
   /** Adds a call if it differs from the first only in the values of its key and arguments. Returns whether it did. */
   tryAdd(next: Try): boolean {
-    const { script, args, proof } = this.first.request;
+    const { script, numKeys, args, proof } = this.first.request;
     const { request } = next;
     const isSameCommand = request.script === script && next.useSha === this.first.useSha && request.proof === proof;
-    const isAlike = isSameCommand && request.args.length === args.length;
+    const isAlike = isSameCommand && request.numKeys === numKeys && request.args.length === args.length;
     if (isAlike) this.tries.push(next);
     return isAlike;
   }

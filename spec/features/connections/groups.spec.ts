@@ -1,5 +1,5 @@
 /** Acquires or releases that follow each other in a batch, and reach a master as one script call. */
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { AsyncLocalStorage, createHook } from 'node:async_hooks';
 import { expect } from 'chai';
 import { Redis } from 'ioredis';
 import { restore, stub } from 'sinon';
@@ -8,6 +8,7 @@ import { GUARD_KEY } from '../../../lib/protocol/constants';
 import { ACQUIRE_MUTEX } from '../../../lib/protocol/lockKinds';
 import { RELEASE } from '../../../lib/protocol/release';
 import { attempt, openSettled, serverAt, useServers } from '../../support/admission';
+import { nextTick } from '../../support/fakeTimers';
 import { existsOnAll, existsOnNone, useLocks } from '../../support/locks';
 import { makeBusy } from '../../support/makeBusy';
 import type { RedisServer } from '../../support/RedisServer';
@@ -99,6 +100,28 @@ describe('The calls of one batch', () => {
     ]);
 
     expect(commands).to.eql(['acquire a first', 'acquire b second']);
+  });
+
+  it("leave no async resource that Vitest's --detect-async-leaks would report", async () => {
+    const lock = await openBusy();
+    // The resources are kept, so that the garbage collector cannot destroy them by chance.
+    const resources = new Map<number, object>();
+    const destroyedIds = new Set<number>();
+    const hook = createHook({
+      init: (id, type, _trigger, resource) => void (type.startsWith('Redlock') && resources.set(id, resource)),
+      destroy: (id) => void destroyedIds.add(id),
+    }).enable();
+    try {
+      await Promise.all(KEYS.map((key) => lock.mutex(key).withLock(() => {})));
+      await lock.close(null);
+      // Node reports destroyed resources in a later turn.
+      await nextTick();
+    } finally {
+      hook.disable();
+    }
+
+    expect(resources.size).to.be.above(0);
+    expect([...resources.keys()].filter((id) => !destroyedIds.has(id))).to.eql([]);
   });
 
   it('are served beside one whose key is denied, and later ones still share a command', async () => {

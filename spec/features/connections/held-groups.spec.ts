@@ -1,4 +1,4 @@
-/** What one connection does with the calls that it holds back, so that later ones can join their group. */
+/** What one connection does with the calls that it holds back, so that later ones can share their write or their group. */
 import { expect } from 'chai';
 import { Connection } from '../../../lib/master/connection/Connection';
 import type { ConnectionOwner } from '../../../lib/master/ServerConnection';
@@ -6,6 +6,7 @@ import { GUARD_KEY } from '../../../lib/protocol/constants';
 import { MasterError } from '../../../lib/protocol/errors';
 import { defineScript, type Script } from '../../../lib/protocol/Script';
 import { endpointAt } from '../../support/endpointAt';
+import { TIMERS, useFakeTimerScope } from '../../support/fakeTimers';
 import { LONG, useMasters } from '../../support/locks';
 import { passiveOwner } from './passiveOwner';
 
@@ -21,6 +22,7 @@ const APPEND = defineScript(
 );
 
 describe('The calls that a connection holds back', () => {
+  const withFakeTimers = useFakeTimerScope();
   const masters = useMasters(1);
   let connection: Connection;
   let owner: ConnectionOwner;
@@ -96,6 +98,45 @@ describe('The calls that a connection holds back', () => {
 
     expect(await replies).to.eql(['unreachable', 'unreachable']);
     expect(await calls()).to.eql([]);
+  });
+
+  it('do not include a call that is made between two connections, which would overtake the handshake', async () => {
+    const disconnected = new Promise((resolve) => (owner.onDisconnected = resolve));
+    connection.drop(new MasterError(connection.address, 'unreachable', 'dropped'));
+    await disconnected;
+    // The batch stays open, as it does while the other masters are behind.
+    owner.sharedBatch.join = () => {};
+    // Only the scripts of the admission and of orphans are called without a connection, and those form no groups.
+    connection.supportsGroups = false;
+    const reply = append('a');
+    await nextConnection();
+
+    expect(await calls()).to.eql([]);
+    expect(await reply).to.equal('unreachable');
+  });
+
+  it('are timed from their write', async () => {
+    const roundTripsMs: number[] = [];
+    owner.onReply = (roundTripMs) => void roundTripsMs.push(roundTripMs);
+    const replies = await withFakeTimers({ toFake: ['performance'] }, (clock) => {
+      const held = [append('a'), append('b', { proof: 'renewed' })];
+      clock.tick(2 * LONG);
+      return Promise.all(held);
+    });
+
+    expect(replies).to.eql(['a proof', 'b renewed']);
+    expect(roundTripsMs).to.eql([0, 0]);
+  });
+
+  it("are written at the next call if the end of their batch was lost with a test's fake timers", async () => {
+    const held: Promise<unknown>[] = [];
+    await withFakeTimers({ toFake: [...TIMERS, 'queueMicrotask'] }, async () => {
+      held.push(append('a'), append('b', { proof: 'renewed' }), append('c'));
+    });
+    const request = { script: APPEND, numKeys: 1, args: ['d'], proof: 'proof', isUrgent: true, isWanted: () => true };
+
+    expect(await connection.run(request)).to.equal('d proof');
+    expect(await Promise.all(held)).to.eql(['a proof', 'b renewed', 'c proof']);
   });
 
   it('fail after the calls that were sent before them, because they are sent again in that order', async () => {

@@ -34,7 +34,7 @@ describe('CommandDeadlines', () => {
   it("allow a client's longer connect timeout for each step of opening the socket, but not for the next command", async () => {
     deadlines.onConnecting(10 * TIMEOUT_MS);
     time.tick(9 * TIMEOUT_MS);
-    deadlines.restartLatest(Infinity);
+    deadlines.restart();
     time.tick(2 * TIMEOUT_MS);
     expect(await expirations()).to.equal(0);
 
@@ -47,7 +47,7 @@ describe('CommandDeadlines', () => {
   it('do not expire if a step of connecting has succeeded during a stall', async () => {
     deadlines.onConnecting(0);
     time.tick(TIMEOUT_MS);
-    deadlines.restartLatest(Infinity);
+    deadlines.restart();
     expect(await expirations()).to.equal(0);
 
     time.tick(TIMEOUT_MS);
@@ -64,7 +64,6 @@ describe('CommandDeadlines', () => {
 
   it('do not expire while overdue replies keep arriving for a batch of commands', async () => {
     for (let sent = 0; sent < 3; sent++) deadlines.onSent();
-    deadlines.restartLatest(3);
     time.tick(TIMEOUT_MS);
     deadlines.onReply();
     expect(await expirations()).to.equal(0);
@@ -86,27 +85,10 @@ describe('CommandDeadlines', () => {
     expect(await expirations()).to.equal(0);
   });
 
-  it('start when a batched command is written to the socket', async () => {
-    deadlines.onSent();
-    time.tick(TIMEOUT_MS / 2);
-    deadlines.onSent();
-    deadlines.onSent();
-    time.tick(TIMEOUT_MS / 4);
-    deadlines.restartLatest(2);
-    time.tick(TIMEOUT_MS / 4);
-    deadlines.onReply();
-    expect(await expirations()).to.equal(0);
-
-    time.tick((3 * TIMEOUT_MS) / 4 - 1);
-    expect(await expirations()).to.equal(0);
-    time.tick(1);
-    expect(await expirations()).to.equal(1);
-  });
-
-  it('ignore a command that is written after its connection has closed', () => {
+  it('ignore a step of connecting after the connection has closed', () => {
     deadlines.onSent();
     deadlines.clear();
-    deadlines.restartLatest(1);
+    deadlines.restart();
     expect(deadlines.inFlight).to.equal(0);
   });
 
@@ -347,12 +329,12 @@ describe('CommandDeadlines', () => {
       expect([await expirations(), onExpired.firstCall.args[0]]).to.eql([1, hasRested]);
     });
 
-    it(`report ${hasRested ? 'a' : 'no'} rest if the command was held back for ${restMs} ms`, async () => {
+    it(`report ${hasRested ? 'a' : 'no'} rest if a step of connecting took ${restMs} ms`, async () => {
       deadlines.onSent();
       deadlines.onReply();
       deadlines.onSent();
       time.tick(restMs);
-      deadlines.restartLatest(1);
+      deadlines.restart();
       expect(await expirations()).to.equal(0);
       time.tick(TIMEOUT_MS);
 

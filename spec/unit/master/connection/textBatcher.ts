@@ -1,0 +1,13 @@
+/** A `WriteBatcher` whose calls are pieces of text. */
+import type { Try } from '../../../../lib/master/connection/ScriptGroup';
+import type { SharedBatch } from '../../../../lib/master/connection/SharedBatch';
+import { WriteBatcher } from '../../../../lib/master/connection/WriteBatcher';
+
+export function textBatcher(batch: SharedBatch, write: (text: string) => void, isBehind = () => false): WriteBatcher {
+  return new WriteBatcher(batch, (commands) => write(commands.map(({ group }) => group.args[0]).join('')), isBehind);
+}
+
+export function hold(batcher: WriteBatcher, text: string): void {
+  batcher.start();
+  batcher.add({ request: { args: [text] } } as unknown as Try, false);
+}
