@@ -4,7 +4,7 @@
  */
 
 import type { Redis } from 'ioredis';
-import type { Credentials, EndpointCredentials, MasterEndpoint } from '../../config/MasterEndpoint';
+import type { EndpointCredentials, MasterEndpoint } from '../../config/MasterEndpoint';
 import { settlesWithin } from '../../runtime/sleep';
 import { setCredentials } from './redisOptions';
 
@@ -18,10 +18,10 @@ export class CredentialRefresher {
   #reloading: Promise<void> | null = null;
   #reloadStartedMs = 0;
 
-  /** @param select picks the credentials for this client: those of the master or those of the Sentinels */
+  /** @param credentialsName which credentials this client uses: those of the master or those of the Sentinels */
   constructor(
     private readonly redis: Redis,
-    private readonly select: (reloaded: EndpointCredentials) => Credentials,
+    private readonly credentialsName: keyof EndpointCredentials,
   ) {
     redis.on('ready', () => this.markStale());
   }
@@ -59,7 +59,7 @@ export class CredentialRefresher {
     try {
       const reloaded = await reload();
       // If the endpoint has changed in the meantime, these may be the credentials of another server.
-      if (reload === this.#currentSource()) setCredentials(this.redis, this.select(reloaded));
+      if (reload === this.#currentSource()) setCredentials(this.redis, reloaded[this.credentialsName]);
     } catch {
       // The previous credentials stay in use. The reload itself has warned of its failure.
     }

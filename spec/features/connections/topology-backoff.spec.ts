@@ -32,15 +32,7 @@ describe('A connection that reads the topology', () => {
     it(`backs off while its server ${title}, and reconnects quickly again after a reply`, async () => {
       const server = await RedisServer.start();
       const proxy = await TcpProxy.start(server.port);
-      const connection = new TopologyConnection(
-        endpointAt(proxy.port),
-        { host: proxy.host, port: proxy.port },
-        10_000,
-        {
-          selectCredentials: ({ credentials }) => credentials,
-          selectTls: () => null,
-        },
-      );
+      const connection = new TopologyConnection(endpointAt(proxy.port), { host: proxy.host, port: proxy.port }, 10_000);
       cleanups.push(
         () => server.stop(),
         () => proxy.close(),
