@@ -38,12 +38,17 @@ export interface PermissionCheck {
   readonly isRequired: boolean;
 }
 
-/** Which parts of admission, the protection against masters that lose data, are in use. */
-interface GuardUsage {
+/** The parts of the configuration that decide what scripts need from a server. */
+export interface ScriptNeeds {
+  readonly keyPrefix: string;
   /** Whether the guard record is used, which it is unless `options.restart_guard` is 0. */
-  readonly isEnabled: boolean;
-  /** Whether each vote carries an admission proof, which also takes several masters. Only then are locks copied. */
+  readonly usesGuard: boolean;
+  /** Whether each vote carries an admission proof. Every script then reads the guard record, and locks are copied. */
   readonly hasProof: boolean;
+  /** Whether a master that denies INFO must not vote. */
+  readonly requiresInfo: boolean;
+  /** Whether releases notify waiters. */
+  readonly isNotifying: boolean;
 }
 
 /** A permission without which the master cannot vote. */
@@ -64,16 +69,9 @@ function optional(
   return { permission, command, pattern, isRequired: false };
 }
 
-/**
- * @param isNotifying whether releases notify waiters, which needs the wait queues and pub/sub
- * @param hashTag the hash tag of a cluster's voting slot; empty for any other master
- */
-export function permissionChecks(
-  keyPrefix: string,
-  guard: GuardUsage,
-  isNotifying: boolean,
-  hashTag: string,
-): readonly PermissionCheck[] {
+/** @param hashTag the hash tag of a cluster's voting slot; empty for any other master */
+export function permissionChecks(needs: ScriptNeeds, hashTag: string): readonly PermissionCheck[] {
+  const { keyPrefix, usesGuard, hasProof, isNotifying } = needs;
   // No lock may have this name. All connections use the same one, because each denied key adds an entry to the ACL LOG.
   const key = `${hashTag}${keyPrefix}${PROBE_KEY_PREFIX}handshake`;
   // The patterns are suggested to the operator, and one rule should cover all three voting slots of a cluster.
@@ -82,8 +80,8 @@ export function permissionChecks(
   const guardPattern = hashTag === '' ? `~${GUARD_KEY}` : `~${anyHashTag}${INTERNAL_KEY_PATTERN}`;
   return [
     ...lockChecks(key, keyPattern),
-    ...(guard.isEnabled ? guardChecks(hashTag + GUARD_KEY, guardPattern) : []),
-    ...(guard.hasProof ? copyChecks(key, keyPattern) : []),
+    ...(usesGuard ? guardChecks(hashTag + GUARD_KEY, guardPattern) : []),
+    ...(hasProof ? copyChecks(key, keyPattern) : []),
     ...connectionChecks(),
     ...(isNotifying ? queueChecks(key) : []),
   ];

@@ -38,7 +38,8 @@ describe('The quotations in the documentation', () => {
   });
 
   it('grant the ACL user exactly the permissions that the library uses', () => {
-    const checks = permissionChecks('', { isEnabled: true, hasProof: true }, true, '');
+    const needs = { keyPrefix: '', usesGuard: true, hasProof: true, requiresInfo: false, isNotifying: true };
+    const checks = permissionChecks(needs, '');
     const acl = pageAt('examples/redis/users.acl').text;
     const granted = /^user app .*/m.exec(acl)?.[0].match(/(?<= )\+\S+/g);
 

@@ -72,7 +72,6 @@ describe('A master', () => {
     });
 
     it('if the check of a permission gets no reply', async () => {
-      stubbed().checks.push({ permission: '+get', command: ['get', 'key'], pattern: null, isRequired: true });
       stubbed().command.withArgs('get').rejects(masterError('timeout', true));
 
       expect(await failureOfHandshake()).to.equal('timeout');

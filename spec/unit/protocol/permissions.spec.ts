@@ -26,10 +26,11 @@ const DENIALS: readonly (readonly [servers: string, command: string, key: string
   ],
 ];
 
+const NEEDS = { keyPrefix: 'app:', usesGuard: true, hasProof: true, requiresInfo: false, isNotifying: true };
+
 describe('The missing permissions of an ACL user', () => {
-  const GUARD_WITH_PROOF = { isEnabled: true, hasProof: true };
   const missingAfter = (errorText: string, commands: readonly string[], keyPrefix = 'app:'): string | null => {
-    const checks = permissionChecks(keyPrefix, GUARD_WITH_PROOF, true, '');
+    const checks = permissionChecks({ ...NEEDS, keyPrefix }, '');
     const denied = checks.filter(({ command }) => commands.includes(command[0]));
     const denials = denied.map((check) => ({ check, error: fromErrorReply('', new Error(errorText)) }));
     return describeMissingPermissions(checks, denials, [], 'app');
@@ -54,14 +55,14 @@ describe('The missing permissions of an ACL user', () => {
   });
 
   it('are probed with a reserved key under the key prefix', () => {
-    const checks = permissionChecks('app:', GUARD_WITH_PROOF, true, '');
+    const checks = permissionChecks(NEEDS, '');
 
     expect(checks.find(({ permission }) => permission === '+get')?.command[1]).to.equal('app:redlock:rights:handshake');
   });
 
   it('include those for the guard record only if the restart guard needs them', () => {
-    const permissionsFor = (isEnabled: boolean): readonly string[] =>
-      permissionChecks('', { isEnabled, hasProof: false }, true, '').map(({ permission }) => permission);
+    const permissionsFor = (usesGuard: boolean): readonly string[] =>
+      permissionChecks({ ...NEEDS, usesGuard, hasProof: false }, '').map(({ permission }) => permission);
     const guardPermissions = ['+hget', '+hmget', '+hset', '+time'];
     expect(permissionsFor(true)).to.include.members(guardPermissions);
     expect(permissionsFor(false)).not.to.include.oneOf(guardPermissions);
@@ -70,9 +71,7 @@ describe('The missing permissions of an ACL user', () => {
 
 describe('The permission checks', () => {
   it('cannot kill a connection, even on Redis 6, where the id 0 matches all of them', () => {
-    const commands = permissionChecks('app:', { isEnabled: true, hasProof: true }, true, '').map(
-      ({ command }) => command,
-    );
+    const commands = permissionChecks(NEEDS, '').map(({ command }) => command);
     const kills = commands.filter((command) => command.includes('KILL'));
 
     expect(kills).to.have.length(1);

@@ -5,7 +5,8 @@ import type { Row } from '../Row';
 
 /** Sends the handshake's command. A denial is a reply of 0 or an error, depending on the server. */
 async function isConfirmed(run: RunScript): Promise<boolean> {
-  const checks = permissionChecks('', { isEnabled: true, hasProof: false }, false, '');
+  const needs = { keyPrefix: '', usesGuard: true, hasProof: false, requiresInfo: false, isNotifying: false };
+  const checks = permissionChecks(needs, '');
   const [, source, , ...keys] = checks.find(({ permission }) => permission === '+hset')?.quietCommand ?? [];
   return (await run(defineScript(String(source)), keys.map(String), []).catch(() => 0)) === 1;
 }
