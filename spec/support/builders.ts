@@ -43,9 +43,9 @@ export function newTopologyWatcher(
   endpoint: MasterEndpoint,
   timeoutMs: number,
   onMoved: (error: MasterError) => void,
-  hasSingleMaster = (): boolean => false,
+  hasSingleMaster = false,
   connectTimeoutMs = Infinity,
-  onRejected: (error: MasterError) => void = () => {},
 ): TopologyWatcher {
-  return new TopologyWatcher(endpoint, timeoutMs, onMoved, hasSingleMaster, connectTimeoutMs, onRejected);
+  const owner = { hasSingleMaster, connectTimeoutMs, onTopologyRejected: (): void => {} };
+  return new TopologyWatcher(endpoint, timeoutMs, owner, onMoved);
 }

@@ -45,7 +45,7 @@ class StubbedTopology {
 
   watch(target: MasterEndpoint['target'], hasSingleMaster = true): TopologyWatcher {
     const onMoved = ({ message }: MasterError): void => void this.moves.push(message);
-    const watcher = newTopologyWatcher(endpointFor(target), LONG, onMoved, () => hasSingleMaster);
+    const watcher = newTopologyWatcher(endpointFor(target), LONG, onMoved, hasSingleMaster);
     this.#watchers.push(watcher);
     return watcher;
   }

@@ -145,13 +145,7 @@ describe('TopologyWatcher with Sentinels', () => {
     const [leader] = servers;
     leader.reportMaster('old', 6, 'master', 'master,failover_in_progress');
     const target: SentinelGroup = { kind: 'sentinel', masterName: 'm', sentinels: [leader.hostAndPort] };
-    const watcher = newTopologyWatcher(
-      { ...endpointAt(0), target },
-      NEVER_MS,
-      () => {},
-      () => true,
-      1000,
-    );
+    const watcher = newTopologyWatcher({ ...endpointAt(0), target }, NEVER_MS, () => {}, true, 1000);
     watchers.push(watcher);
     let located: HostAndPort | null = null;
     void watcher.locate().then((address) => (located = address));
