@@ -37,7 +37,7 @@ export class QuarantinePolicy {
     const guardMs = Math.max(this.configuredGuardMs, membership.guardMs, this.#previousGuardMs, awaitedGuardMs);
     // In a cluster, the masters are hash slots. A slot's old primary can go on granting locks after a failover, and
     // those expire correspondingly later.
-    const isCluster = readings.some(({ server }) => server.isVotingSlot);
+    const isCluster = readings.some(({ master }) => master.connection.hashTag !== '');
     return isCluster ? guardMs + CLUSTER_FAILOVER_GRACE_MS : guardMs;
   }
 }

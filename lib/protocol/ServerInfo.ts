@@ -26,8 +26,6 @@ export interface ServerInfo {
   readonly startedAtS: number | null;
   /** False only if the server reports that it has loaded no key from a snapshot, which Redis does since 7.0. */
   readonly mayHaveLoadedSnapshot: boolean;
-  /** Whether the master is a voting slot of a cluster. */
-  readonly isVotingSlot: boolean;
   readonly isReplica: boolean;
   readonly hasReplicas: boolean;
   /** Whether `min-replicas-to-write` is in effect; null if the server does not report its replication. */
@@ -118,8 +116,6 @@ export function parseServerInfo(
     promotedFrom: wasPromoted ? idField('master_replid2').slice(0, 8) : '',
     replicationId: idField('master_replid').slice(0, 16),
     ...parseStart(fields),
-    // The reply does not say this. `Handshake` replaces it, because the connection knows its hash tag.
-    isVotingSlot: false,
     isReplica: ['slave', 'replica'].includes(fields.get('role') ?? ''),
     hasReplicas: showsReplica(info ?? ''),
     // Redis reports this field only if both min-replicas-to-write and min-replicas-max-lag are set.

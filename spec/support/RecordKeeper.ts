@@ -65,7 +65,7 @@ export class RecordKeeper implements Candidate {
   updateProof(): void {}
   revokeAdmission(): void {}
   refreshAdmission = async (): Promise<void> => {};
-  connection = { call: async (): Promise<string> => 'connected_slaves:0', drop: (): void => {} };
+  connection = { hashTag: '', call: async (): Promise<string> => 'connected_slaves:0', drop: (): void => {} };
   run = (): Promise<unknown> => Promise.reject(new Error('a record keeper has no locks'));
   scan = this.run;
   restartAdmission(): void {}

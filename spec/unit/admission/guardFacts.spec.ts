@@ -207,7 +207,7 @@ describe('The guard record of a master', () => {
     });
 
     it('longer in a cluster, whose old primary goes on granting locks after a failover', async () => {
-      a.server = { isVotingSlot: true };
+      a.connection.hashTag = '{slot}';
       await read({});
 
       expect(store.quarantineLengthMs).to.equal(GUARD_MS + 15_000);
