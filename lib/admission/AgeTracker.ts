@@ -9,14 +9,7 @@
  *
  * See docs/internals/admission.md, "Measuring time".
  */
-import {
-  decodeClaim,
-  type GuardState,
-  type HostTimestamp,
-  type MembershipEntry,
-  type MinimumAge,
-  UNKNOWN_AGE,
-} from '../protocol/guardRecord';
+import { decodeClaim, type GuardState, type HostTimestamp, type MembershipEntry } from '../protocol/guardRecord';
 
 /**
  * Something whose age is tracked: an incarnation id, a {@link joinItem}, the stored text of a copy claim, or one of the
@@ -52,13 +45,13 @@ export class AgeTracker {
       if (!storedAges.has(key)) this.#observations.delete(key);
     }
 
-    for (const [key, storedAge] of storedAges) {
+    for (const [key, storedAgeMs] of storedAges) {
       const lastAbsentMs = this.#observations.get(key)?.lastAbsentMs ?? this.#lastReadingMs;
       const minAgeMs = Math.max(
         // What this process has measured so far.
         this.minAgeMs(key),
         // What another process has stored.
-        storedAge.ageMs,
+        storedAgeMs,
         // What the master's clock says, unless we saw the item arrive later than that.
         Math.min(masterClockMs - (this.#masterTimeOf(key, state, claim) ?? masterClockMs), nowMs - lastAbsentMs),
       );
@@ -119,17 +112,16 @@ function keyOf(item: Item): string {
   return typeof item === 'string' ? item : JSON.stringify(item);
 }
 
-/** The items of a reading by their keys, each with the age that is stored for it. */
-function collectStoredAges(state: GuardState, claim: string): ReadonlyMap<string, MinimumAge> {
-  const storedAges = new Map<string, MinimumAge>();
-  storedAges.set(claim, { ...UNKNOWN_AGE, ...decodeClaim(claim)?.renewedAt });
+/** The items of a reading by their keys, each with the age in ms that is stored for it, or else 0. */
+function collectStoredAges(state: GuardState, claim: string): ReadonlyMap<string, number> {
+  const storedAges = new Map([[claim, 0]]);
   for (const { lastHeartbeat, activeFor } of Object.values(state.entries)) {
-    storedAges.set(keyOf(lastHeartbeat), { ageMs: 0, ...lastHeartbeat });
+    storedAges.set(keyOf(lastHeartbeat), 0);
     // The age that is tracked for this item is that of the membership.
-    storedAges.set(keyOf(activeFor), activeFor);
+    storedAges.set(keyOf(activeFor), activeFor.ageMs);
   }
-  for (const id of Object.keys(state.joinedAtMs ?? {})) storedAges.set(joinItem(state, id), UNKNOWN_AGE);
-  storedAges.set(state.incarnation, state.incarnationAge);
+  for (const id of Object.keys(state.joinedAtMs ?? {})) storedAges.set(joinItem(state, id), 0);
+  storedAges.set(state.incarnation, state.incarnationAge.ageMs);
   return storedAges;
 }
 
