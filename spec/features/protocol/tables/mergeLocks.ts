@@ -1,6 +1,6 @@
 import { ScriptAdapter } from '../../../../lib/master/ScriptAdapter';
 import { CLAIM_OWNER_LENGTH, type CopyClaim, encodeClaim } from '../../../../lib/protocol/guardRecord';
-import { giveUpClaim, mergeLocks } from '../../../../lib/protocol/mergeLocks';
+import { mergeLocks } from '../../../../lib/protocol/mergeLocks';
 import type { StoredLock } from '../../../../lib/protocol/readLocks';
 import { GUARD_KEY, TOMBSTONE_WINDOW_MS } from '../../../../lib/protocol/constants';
 import { captureCall, type ScriptCall } from '../calls';
@@ -45,7 +45,7 @@ function merge(locks: readonly StoredLock[], replaceableClaim = ''): ScriptCall 
   return captureCall((run) => mergeLocks(run, TARGET, CLAIM, replaceableClaim, locks));
 }
 
-const GIVE_UP = captureCall((run) => giveUpClaim(run, TARGET, CLAIM.processId));
+const GIVE_UP = captureCall((run) => mergeLocks(run, TARGET, CLAIM.processId, '', []));
 
 const CLAIMING: readonly Row[] = [
   {
