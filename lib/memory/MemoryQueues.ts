@@ -8,12 +8,11 @@ import {
   MAX_EARLIER_WAITERS,
   MAX_READERS,
   MAX_SKIPPED_WAITERS,
-  PERMIT_WAITER,
   READER_WAITER,
   RESERVED_PREFIX,
 } from '../protocol/constants';
 import { lockNameOf } from '../protocol/lockKinds';
-import { channelName } from '../protocol/waitQueue';
+import { channelName, waitsForPermit } from '../protocol/waitQueue';
 import { isReservation, type MemoryKeys } from './MemoryKeys';
 
 /** How far a reader looks for an earlier writer. The script reads batches of 4, 8, 16 and so on up to `MAX_READERS`. */
@@ -109,7 +108,7 @@ export class MemoryQueues {
     let aheadCount = 0;
     for (const { waiterId, startedMs } of this.waitersOf(key).slice(0, MAX_EARLIER_WAITERS)) {
       if (waiterId === caller.waiterId || startedMs >= caller.startedMs) break;
-      if (!isPermitWaiter(waiterId) && this.#isSubscribed(waiterId)) aheadCount += 1;
+      if (!waitsForPermit(waiterId) && this.#isSubscribed(waiterId)) aheadCount += 1;
     }
     return aheadCount;
   }
@@ -148,7 +147,7 @@ export class MemoryQueues {
     const head = this.waitersOf(lockNameOf(key)).slice(0, MAX_EARLIER_WAITERS);
     for (const [position, { waiterId, startedMs, keepaliveExpiryMs }] of head.entries()) {
       if (waiterId === caller.waiterId || startedMs > caller.startedMs) return false;
-      if (isPermitWaiter(waiterId) !== isPermit) return false;
+      if (waitsForPermit(waiterId) !== isPermit) return false;
       if (!this.#isSubscribed(waiterId) || keepaliveExpiryMs <= nowMs) continue;
       for (const unresponsive of head.slice(0, position)) this.dequeue(key, unresponsive.waiterId);
       this.reserveForNextWaiter(key);
@@ -199,10 +198,6 @@ export function isReaderWaiter(waiterId: string): boolean {
   return waiterId.charAt(INSTANCE_ID_LENGTH) === READER_WAITER;
 }
 
-function isPermitWaiter(waiterId: string): boolean {
-  return waiterId.charAt(INSTANCE_ID_LENGTH) === PERMIT_WAITER;
-}
-
 function isWriterWaiter(waiterId: string): boolean {
-  return !isReaderWaiter(waiterId) && !isPermitWaiter(waiterId);
+  return !isReaderWaiter(waiterId) && !waitsForPermit(waiterId);
 }
