@@ -1,4 +1,5 @@
-import type { HandshakeOwner } from './connection/Handshake';
+import type { Observer } from '../observe/Observer';
+import type { ScriptNeeds } from '../protocol/permissions';
 import type { RunScript } from '../protocol/Script';
 import type { ConnectionOwner } from './ServerConnection';
 import type { ServerInfo } from '../protocol/ServerInfo';
@@ -11,7 +12,9 @@ interface ReplyTimeouts<Master> {
 }
 
 /** What a master needs from the set of masters that it belongs to. */
-export interface MasterOwner<Master> extends HandshakeOwner {
+export interface MasterOwner<Master> {
+  readonly scriptNeeds: ScriptNeeds;
+  readonly observer: Pick<Observer, 'warnOnce' | 'warnAboutSettings'>;
   masters(): readonly Master[];
   readonly connections: Pick<ConnectionOwner, 'hasSingleMaster' | 'sharedBatch' | 'connectTimeoutMs'>;
   slowMasters(): ReplyTimeouts<Master>;

@@ -1,7 +1,8 @@
 /** The deliberate faults that show when processes have different rights. See `deliberateFaults.ts`. */
 import { GuardStore } from '../../lib/admission/GuardStore';
 import { LockCopier } from '../../lib/admission/LockCopier';
-import { Handshake, type HandshakeOwner } from '../../lib/master/connection/Handshake';
+import { Handshake } from '../../lib/master/connection/Handshake';
+import type { ScriptNeeds } from '../../lib/protocol/permissions';
 import type { ServerInfo } from '../../lib/protocol/ServerInfo';
 import type { DeliberateFault } from './deliberateFaults';
 import { acquire, later, methodOf, replace } from './faultTools';
@@ -59,7 +60,7 @@ export const RIGHTS_FAULTS: readonly DeliberateFault[] = [
     inject: () => {
       const run = methodOf(Handshake.prototype, 'run');
       return replace(Handshake.prototype, 'run', function (this: Handshake, checkIdentity) {
-        Object.assign((Reflect.get(this, 'owner') as HandshakeOwner).scriptNeeds, { requiresInfo: false });
+        Object.assign(Reflect.get(this, 'needs') as ScriptNeeds, { requiresInfo: false });
         return run.call(this, checkIdentity);
       });
     },
