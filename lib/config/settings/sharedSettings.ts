@@ -81,7 +81,7 @@ function shareFirst(
         `does not apply to ${section.displayName}, which has TLS settings of its own. Repeat the shared ones there`,
       ).withCode(ErrorCode.BAD_CONNECTION);
     }
-    if (endpoint !== null) return Object.freeze({ section, tls, endpoint: Object.freeze({ ...endpoint, tls }) });
+    if (endpoint !== null) return Object.freeze({ section, tls, endpoint });
     // The results of discovery are laid over the section, so that has to contain the settings.
     const name = section.subsection('ssl').isBlank ? 'tls' : 'ssl';
     const missing = tls.keys().filter((key) => key !== 'enabled' && !own.has(key));

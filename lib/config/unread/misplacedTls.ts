@@ -47,6 +47,7 @@ export function rejectMisplacedTls(place: Section, connections: readonly Connect
  * @throws ConfigException BAD_CONNECTION
  */
 export function rejectStoredTls(stored: Section, connection: ConnectionConfig): void {
+  if (connection.client !== undefined) return rejectStoredTlsForClient(stored, connection.client);
   rejectMisplacedTls(stored, [connection]);
   for (const key of stored.keys().filter((candidate) => isStoredRequest(stored, candidate))) {
     const name = FILE_NAMES.get(key) ?? /^(?:tls|ssl)\.(\w+)/.exec(key)?.[1] ?? '';
@@ -58,7 +59,7 @@ export function rejectStoredTls(stored: Section, connection: ConnectionConfig): 
 }
 
 /** The client has never sent the stored password, so the lock must not be the one to send it unencrypted. */
-export function rejectStoredTlsForClient(stored: Section, client: InjectedClient): void {
+function rejectStoredTlsForClient(stored: Section, client: InjectedClient): void {
   const requests = stored.filter((key) => isStoredRequest(stored, key));
   if (!requests.isBlank && usesNetwork(client.target()) && client.settings().tls === null)
     rejectUnusedTlsSettings(requests, null);

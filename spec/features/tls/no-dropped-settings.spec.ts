@@ -108,7 +108,7 @@ describe('A TLS setting', () => {
     const connections = ['rediss://a', { uri: 'rediss://b', tls: { ca: 'own.pem' } }];
     const parsed = parseConfig({ connections, tls: { ca } }).connections;
 
-    expect(parsed.map(({ endpoint }) => endpoint?.tls?.text('ca'))).to.eql([ca, 'own.pem']);
+    expect(parsed.map(({ tls }) => tls?.text('ca'))).to.eql([ca, 'own.pem']);
   });
 
   describe('that limits the version is combined with an authority', () => {

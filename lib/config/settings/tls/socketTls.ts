@@ -17,10 +17,9 @@ import { type IdentityCheck, isPolicyKey, withIdentityCheck } from './tls';
  * are taken one by one.
  */
 export function withSocketTls(connection: ConnectionConfig, functions: UnreadFunctions): ConnectionConfig {
-  const { section, endpoint } = connection;
-  if (!endpoint?.tls) return connection;
+  const { section, endpoint, tls: own } = connection;
+  if (endpoint === null || own === null) return connection;
   const socket = section.subsection('socket');
-  const own = endpoint.tls;
   const hasOwnSettings = !own.filter((key) => key !== 'enabled' && !isPolicyKey(key)).isBlank;
   const usable = socket.filter((key) =>
     isPolicyKey(key)
@@ -36,11 +35,7 @@ export function withSocketTls(connection: ConnectionConfig, functions: UnreadFun
     ...(check === undefined ? [] : ['checkServerIdentity']),
     ...(socket.text('tls') === 'true' ? ['tls'] : []),
   ].map((key) => `socket.${key}`);
-  return Object.freeze({
-    section: section.filter((key) => !applied.includes(key)),
-    tls,
-    endpoint: Object.freeze({ ...endpoint, tls }),
-  });
+  return Object.freeze({ section: section.filter((key) => !applied.includes(key)), tls, endpoint });
 }
 
 function isUsable(socket: Section, key: string): boolean {

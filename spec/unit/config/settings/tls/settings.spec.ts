@@ -278,7 +278,7 @@ describe('The TLS settings in a configuration', () => {
   it('are not confused with similar names', () => {
     const settings = { access_log: true, processLabel: 'a', cross_slot: 'yes', insecure: true, security_group: 'b' };
     const { connections, warnings } = parseConfig({ connections: [{ host: 'a', ...settings }], ...settings });
-    expect(connections[0]).to.have.nested.property('endpoint.tls', null);
+    expect(connections[0]).to.have.property('tls', null);
     expect(warnings).to.have.length(10);
   });
 
