@@ -9,7 +9,7 @@ import type { UnreadFunctions } from '../../input/unreadFunctions';
 import type { ConnectionConfig } from '../ConnectionConfig';
 import { parseHost } from '../uri/redisUri';
 import type { Section } from '../../Section';
-import { type IdentityCheck, isPolicyKey, withIdentityCheck } from './tls';
+import { type IdentityCheck, isPolicyKey } from './tls';
 
 /**
  * The connection's own TLS settings take precedence, whether they come from `tls`, from the URL or from a shared
@@ -26,16 +26,15 @@ export function withSocketTls(connection: ConnectionConfig, functions: UnreadFun
       ? socket.has(key) && !own.has(key)
       : section.has('url') && !hasOwnSettings && isUsable(socket, key),
   );
-  const check = functions.get(socket.fullKey('checkServerIdentity')) as IdentityCheck | undefined;
-  const material =
+  const identityCheck = functions.get(socket.fullKey('checkServerIdentity')) as IdentityCheck | undefined;
+  const tls =
     usable.isBlank || hasOwnSettings ? own.overlaidWith(usable) : usable.overlaidWith(own.filter(isPolicyKey));
-  const tls = check === undefined ? material : withIdentityCheck(material, check);
   const applied = [
     ...usable.keys(),
-    ...(check === undefined ? [] : ['checkServerIdentity']),
+    ...(identityCheck === undefined ? [] : ['checkServerIdentity']),
     ...(socket.text('tls') === 'true' ? ['tls'] : []),
   ].map((key) => `socket.${key}`);
-  return Object.freeze({ section: section.filter((key) => !applied.includes(key)), tls, endpoint });
+  return Object.freeze({ section: section.filter((key) => !applied.includes(key)), tls, identityCheck, endpoint });
 }
 
 function isUsable(socket: Section, key: string): boolean {

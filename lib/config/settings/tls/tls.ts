@@ -206,24 +206,13 @@ export function rejectUnusedTlsSettings(unused: Section, connection: Section | n
 
 export type IdentityCheck = NonNullable<TlsSettings['checkServerIdentity']>;
 
-/** A Section holds only strings, so the `checkServerIdentity` function of a TLS section is kept beside it. */
-const identityChecks = new WeakMap<Section, IdentityCheck>();
-
-/** Returns a copy of a TLS section, to whose settings {@link loadTls} adds the check. */
-export function withIdentityCheck(material: Section, check: IdentityCheck): Section {
-  // Several connections may share the original.
-  const copy = material.filter(() => true);
-  identityChecks.set(copy, check);
-  return copy;
-}
-
 /**
  * Loads and validates the certificates and the key. Doing so up front gives one clear error from `open`. A socket would
  * only detect the problem after connecting, and again on every reconnect.
  *
  * @throws ConfigException BAD_CONNECTION if a file is unreadable or its content is invalid
  */
-export async function loadTls(material: Section): Promise<TlsSettings> {
+export async function loadTls(material: Section, checkServerIdentity?: IdentityCheck): Promise<TlsSettings> {
   const { path } = material;
   const read = (name: string): Promise<string[]> =>
     Promise.all(readPemSources(material, name).map((source) => readPem(`${path}.${name}`, source)));
@@ -264,9 +253,8 @@ export async function loadTls(material: Section): Promise<TlsSettings> {
   );
   const rejectUnauthorized = VERIFICATION_KEYS.some((key) => material.has(key)) ? verifiesCertificates(material) : null;
   const reload = async (): Promise<TlsSettings> =>
-    JSON.stringify(await readAll()) === JSON.stringify(texts) ? settings : loadTls(material);
+    JSON.stringify(await readAll()) === JSON.stringify(texts) ? settings : loadTls(material, checkServerIdentity);
   const fixed = { secureContext, servername: material.text('servername'), rejectUnauthorized };
-  const checkServerIdentity = identityChecks.get(material);
   const settings: TlsSettings = Object.freeze({
     ...fixed,
     ...(checkServerIdentity && { checkServerIdentity }),
