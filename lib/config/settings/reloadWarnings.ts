@@ -3,7 +3,6 @@
  * without a warning, nobody would notice until those expire, and the server's error would not name the cause.
  */
 import { loggableError } from '../../contract/loggableError';
-import type { TlsSettings } from '../MasterEndpoint';
 
 export type Warn = (message: string) => void;
 
@@ -27,16 +26,4 @@ export function warnIfReloadFails<T>(reload: () => Promise<T>, subject: string, 
       throw error;
     }
   };
-}
-
-/** Returns settings whose `reload` warns if it fails, as does that of all the settings that it returns. */
-export function warnIfTlsReloadFails(tls: TlsSettings, warn: Warn): TlsSettings {
-  if (tls.reload === undefined) return tls;
-  let latest = tls;
-  const reloadLatest = async (): Promise<TlsSettings> => {
-    latest = (await latest.reload?.()) ?? latest;
-    return Object.freeze({ ...latest, reload });
-  };
-  const reload = warnIfReloadFails(reloadLatest, 'TLS certificates', warn);
-  return Object.freeze({ ...tls, reload });
 }

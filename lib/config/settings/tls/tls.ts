@@ -4,11 +4,13 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { promises as files } from 'node:fs';
-import { createSecureContext, type SecureContextOptions } from 'node:tls';
+import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
 import { configError, PASS_THE_CLIENT } from '../../../contract/configErrors';
 import { ErrorCode } from '../../../contract/ErrorCode';
 import { clientOnlyNameOf } from '../clients/clientOnlySettings';
 import type { TlsSettings } from '../../MasterEndpoint';
+import { type Warn, warnIfReloadFails } from '../reloadWarnings';
 import { parseHost, type RedisUri } from '../uri/redisUri';
 import { Section, normalizeKey, wordsOf } from '../../Section';
 
@@ -205,6 +207,7 @@ export function rejectUnusedTlsSettings(unused: Section, connection: Section | n
 }
 
 export type IdentityCheck = NonNullable<TlsSettings['checkServerIdentity']>;
+type PemTexts = readonly [ca: string[], crl: string[], certs: string[], keys: string[]];
 
 /**
  * Loads and validates the certificates and the key. Doing so up front gives one clear error from `open`. A socket would
@@ -212,14 +215,29 @@ export type IdentityCheck = NonNullable<TlsSettings['checkServerIdentity']>;
  *
  * @throws ConfigException BAD_CONNECTION if a file is unreadable or its content is invalid
  */
-export async function loadTls(material: Section, checkServerIdentity?: IdentityCheck): Promise<TlsSettings> {
-  const { path } = material;
+export async function loadTls(material: Section, check: IdentityCheck | undefined, warn: Warn): Promise<TlsSettings> {
   const read = (name: string): Promise<string[]> =>
-    Promise.all(readPemSources(material, name).map((source) => readPem(`${path}.${name}`, source)));
-  const readAll = (): Promise<[string[], string[], string[], string[]]> =>
-    Promise.all([read('ca'), read('crl'), read('cert'), read('key')]);
-  const texts = await readAll();
-  const [ca, crl, certs, [key]] = texts;
+    Promise.all(readPemSources(material, name).map((source) => readPem(`${material.path}.${name}`, source)));
+  const readAll = (): Promise<PemTexts> => Promise.all([read('ca'), read('crl'), read('cert'), read('key')]);
+  let texts = await readAll();
+  let secureContext = secureContextOf(material, texts);
+  const reload = async (): Promise<SecureContext> => {
+    const current = await readAll();
+    if (!isDeepStrictEqual(current, texts)) secureContext = secureContextOf(material, current);
+    texts = current;
+    return secureContext;
+  };
+  return Object.freeze({
+    secureContext,
+    servername: material.text('servername'),
+    rejectUnauthorized: VERIFICATION_KEYS.some((key) => material.has(key)) ? verifiesCertificates(material) : null,
+    ...(check && { checkServerIdentity: check }),
+    ...(texts.flat().length > 0 && { reload: warnIfReloadFails(reload, 'TLS certificates', warn) }),
+  });
+}
+
+function secureContextOf(material: Section, [ca, crl, certs, [key]]: PemTexts): SecureContext {
+  const { path } = material;
   const passphrase = material.secret('passphrase')?.reveal() ?? '';
   // createSecureContext silently skips an invalid `ca`, and a key whose type differs from the certificate's.
   for (const text of ca)
@@ -243,7 +261,7 @@ export async function loadTls(material: Section, checkServerIdentity?: IdentityC
     }
   }
   const policy = readPolicy(material);
-  const secureContext = withTlsError(path, 'was rejected by OpenSSL', CHECK_PEM, () =>
+  return withTlsError(path, 'was rejected by OpenSSL', CHECK_PEM, () =>
     createSecureContext({
       ...policy,
       ...(crl.length > 0 && { crl }),
@@ -251,16 +269,6 @@ export async function loadTls(material: Section, checkServerIdentity?: IdentityC
       ...(key !== undefined && { cert, key, passphrase }),
     }),
   );
-  const rejectUnauthorized = VERIFICATION_KEYS.some((key) => material.has(key)) ? verifiesCertificates(material) : null;
-  const reload = async (): Promise<TlsSettings> =>
-    JSON.stringify(await readAll()) === JSON.stringify(texts) ? settings : loadTls(material, checkServerIdentity);
-  const fixed = { secureContext, servername: material.text('servername'), rejectUnauthorized };
-  const settings: TlsSettings = Object.freeze({
-    ...fixed,
-    ...(checkServerIdentity && { checkServerIdentity }),
-    ...(texts.flat().length > 0 && { reload }),
-  });
-  return settings;
 }
 
 /** Checks the versions and the ciphers on their own, so that the error for one does not blame the certificates. */
