@@ -39,8 +39,6 @@ export interface RedisUri {
 
 /** Matches a string that begins like a URI, whether or not the rest is valid. */
 export const URI_SCHEME_PATTERN = /^[a-z][a-z0-9+.-]*:\/\//i;
-const CLUSTER_URI_PATTERN = /^(?:redis|valkey)s?-cluster:\/\//i;
-const SENTINEL_URI_PATTERN = /^(?:redis|valkey)s?\+sentinel:\/\//i;
 const SUPPORTED_SCHEME_PATTERN = /^(?:(?:redis|valkey)s?(?:-cluster|\+sentinel)?|unix|memory):/i;
 /** These also match the schemes of other clients, such as `redis+cluster://` and `redis-sentinel://`. */
 const ANY_CLUSTER_SCHEME_PATTERN = /^[a-z+-]*cluster[a-z+-]*:\/\//i;
@@ -139,8 +137,8 @@ function fromUriParts(key: string, parts: RegExpExecArray, invalid: (expected: s
   };
   const toAddress = (text: string): HostAndPort => parseAddress(text.trim(), DEFAULT_PORT, invalid);
   const parseTarget = (): RedisTarget => {
-    if (CLUSTER_URI_PATTERN.test(uri)) return clusterTarget(location.split(',').map(toAddress));
-    if (SENTINEL_URI_PATTERN.test(uri)) {
+    if (ANY_CLUSTER_SCHEME_PATTERN.test(uri)) return clusterTarget(location.split(',').map(toAddress));
+    if (ANY_SENTINEL_SCHEME_PATTERN.test(uri)) {
       const [hosts = '', masterName = ''] = location.split('/');
       return sentinelTarget(key, hosts, decode(masterName), invalid);
     }
