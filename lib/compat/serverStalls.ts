@@ -6,10 +6,6 @@
 import type { AttemptResult } from '../api/addOns';
 import { isLockError } from '../contract/ErrorCode';
 import { MasterError, type MasterErrorKind } from '../protocol/errors';
-import { sleep } from '../runtime/sleep';
-
-/** While a master is reconnecting, calls fail immediately. They are repeated at this interval. */
-const POLL_INTERVAL_MS = 50;
 
 /**
  * `unadmitted` follows a stall, while the new connection checks whether the server has lost data. `loading`
@@ -27,22 +23,6 @@ export class ServerStallBudget {
   excuses(attempt: AttemptResult): boolean {
     if (attempt.kind !== 'no-quorum' || !this.outlasts(0)) return false;
     return attempt.masterVotes.some(({ vote }) => vote?.kind === 'none' && indicatesStall(vote.error));
-  }
-
-  /**
-   * Repeats an operation while it fails because of a stall.
-   *
-   * @param waitForRetry is given every other failure, and resolves to whether the operation is repeated all the same
-   */
-  async run<T>(operation: () => Promise<T>, waitForRetry: (error: unknown) => Promise<boolean>): Promise<T> {
-    for (;;) {
-      try {
-        return await operation();
-      } catch (error) {
-        if (this.outlasts(0) && isServerStall(error)) await sleep(POLL_INTERVAL_MS);
-        else if (!(await waitForRetry(error))) throw error;
-      }
-    }
   }
 
   /** Whether the call will still wait for a stalled server `ms` from now. */
