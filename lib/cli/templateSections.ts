@@ -107,11 +107,8 @@ function readTag(content: string): Tag {
 function findOnlyLock(template: string): number | null {
   // The # of a tag does not begin a comment.
   const withoutTags = template.replaceAll(TAG, (tag) => '_'.repeat(tag.length));
-  const offsets: number[] = [];
-  for (const { 0: match, index } of withoutTags.matchAll(COMMENT_OR_LOCK)) {
-    if (!match.startsWith('#')) offsets.push(index);
-  }
-  return offsets.length === 1 ? (offsets[0] ?? null) : null;
+  const [first, second] = withoutTags.matchAll(COMMENT_OR_LOCK).filter(([match]) => !match.startsWith('#'));
+  return first !== undefined && second === undefined ? first.index : null;
 }
 
 /**
