@@ -34,9 +34,9 @@ export function newLease(
   rounds: LeaseRounds,
   maxHoldMs = Infinity,
   requestedTtlMs = grant.validity.ttlMs,
-  holder: HolderChain | null = null,
 ): QuorumLease {
-  return new QuorumLease(keys, grant, rounds, maxHoldMs, requestedTtlMs, holder);
+  const holder = { kind: EXCLUSIVE, ttlMs: requestedTtlMs, stop: null } as HolderChain;
+  return new QuorumLease(keys, grant, rounds, maxHoldMs, holder);
 }
 
 export function newTopologyWatcher(
