@@ -1,5 +1,5 @@
 /** Which callbacks of `withLock` and `using` a shutdown waits for, under any lock of the process. */
-import { countRunningCallbacks, listSections } from '../../api/addOns';
+import { countRoutines, listSections } from '../../api/addOns';
 
 /**
  * Returns a function that counts the running callbacks, except those whose lease has ended by now. Such a callback may
@@ -7,5 +7,5 @@ import { countRunningCallbacks, listSections } from '../../api/addOns';
  */
 export function watchCallbacks(): () => number {
   const abandoned = new Set(listSections().filter(({ lease }) => !lease.isValid()));
-  return () => countRunningCallbacks() - listSections().filter((section) => abandoned.has(section)).length;
+  return () => countRoutines() + listSections().filter((section) => !abandoned.has(section)).length;
 }
