@@ -5,7 +5,7 @@
  * would return one after another. So a host leaves the race when it sees the winner. A time limit would not do: between
  * regions, readers and split votes can delay the winner for seconds, and hosts that left by then would add to that.
  */
-import { type AttemptResult, withoutRetryLimit } from '../api/addOns';
+import type { AttemptResult } from '../api/addOns';
 import type { Locker } from '../api/Locker';
 import type { LockerOptions } from '../api/options';
 import { isPresent } from '../contract/argumentChecks';
@@ -28,7 +28,7 @@ export async function acquireUnlessBeaten(
   };
   const disconnect = abortOnAny(race, [options.signal].filter(isPresent));
   try {
-    return await withoutRetryLimit(write, { onAttempt }).acquire({ ...options, signal: race.signal });
+    return await write.withoutRetryLimit({ onAttempt }).acquire({ ...options, signal: race.signal });
   } catch (error) {
     if (race.signal.aborted) return null;
     throw error;
