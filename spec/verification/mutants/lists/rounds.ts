@@ -61,8 +61,8 @@ export const ROUND_MUTANTS: readonly Mutant[] = [
   {
     bug: 'keepFor counts from the acquire',
     file: 'lib/lease/QuorumLease.ts',
-    text: 'this.#keep(state, keepForMs)',
-    replacement: 'this.#keep(state, Math.max(10, Math.round(keepForMs - this.#stopwatch.elapsedMs())))',
+    text: 'this.#keepOnMasters(state, keepForMs)',
+    replacement: 'this.#keepOnMasters(state, Math.max(10, Math.round(keepForMs - this.#stopwatch.elapsedMs())))',
     spec: 'spec/virtual/lease/storedLocks.spec.ts',
     title: 'counts from the release',
   },
