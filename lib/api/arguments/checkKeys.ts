@@ -18,9 +18,6 @@ const MAX_TOTAL_KEY_BYTES = 1024 * 1024;
 /** The limit before repeated keys are removed. Merely reading a much longer list would delay the process's renewals. */
 export const MAX_LIST_LENGTH = 100_000;
 
-/** UTF-8 encodes every lone surrogate as the same replacement character, so different keys would name the same lock. */
-const LONE_SURROGATE = /\p{Surrogate}/u;
-
 const badKey = (context: ContextLike, actual: unknown, expected: string): ApplicationException =>
   badArgumentError(context, ErrorCode.BAD_KEY, 'key', actual, expected);
 
@@ -35,7 +32,8 @@ export function checkKey(context: ContextLike, key: string): number {
   if (typeof key !== 'string' || key === '') throw badKey(context, key, 'a non-empty string');
   const bytes = Buffer.byteLength(key);
   if (bytes > MAX_KEY_BYTES) throw badKey(context, `${bytes} bytes`, `at most ${MAX_KEY_BYTES} bytes long`);
-  if (LONE_SURROGATE.test(key)) throw badKey(context, JSON.stringify(key).slice(0, 80), 'text without lone surrogates');
+  // UTF-8 encodes every lone surrogate as the same replacement character, so different keys would name the same lock.
+  if (!key.isWellFormed()) throw badKey(context, JSON.stringify(key).slice(0, 80), 'text without lone surrogates');
   return bytes;
 }
 
