@@ -80,7 +80,6 @@ export interface LockStatus {
   readonly waits: readonly KeyWaits[];
 }
 
-/** The status of an instance that is not open. */
 export const NOT_OPEN_STATUS: LockStatus = {
   isOpen: false,
   canLock: false,
@@ -98,7 +97,6 @@ function publicStateOf(state: MasterState): MasterStatus['state'] {
   return state.kind === 'unadmitted' ? 'unavailable' : state.kind;
 }
 
-/** The current status of one master. */
 export function masterStatus(master: Master): MasterStatus {
   const { state } = master;
   const isReady = state.kind === 'ready';
