@@ -125,7 +125,7 @@ export class ProgramRun {
       reenters: parent !== null,
       wasStoppedAtStart,
       stops: stops(),
-      isLost: (state.root ?? parent?.root)?.wasLost ?? false,
+      isLost: ((state.root ?? parent?.root)?.error ?? null) !== null,
       reason: this.program.reason,
       threwReason: {
         callback: isReason(state.thrown),
@@ -146,7 +146,7 @@ export class ProgramRun {
     if (sources?.includes('shutdown') && this.shutdown.signal.aborted) events.push('shutdown');
     if (sources?.includes('outer') && caller !== null) {
       events.push(...caller.stops());
-      if (caller.root.wasLost) events.push('loss');
+      if (caller.root.error !== null) events.push('loss');
     }
     return events;
   }
