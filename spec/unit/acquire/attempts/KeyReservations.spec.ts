@@ -1,6 +1,11 @@
 import { expect } from 'chai';
 import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { KeyReservations } from '../../../../lib/acquire/attempts/KeyReservations';
+import type { Refusal } from '../../../../lib/protocol/refusal';
+import type { FailedAttempt } from '../../../../lib/quorum/roundResults';
+import { refusalOfKeys, refusalWith } from '../../../support/refusals';
+
+const refusedWith = (vote: Refusal): FailedAttempt => ({ kind: 'taken', masterVotes: [{ address: 'm', vote }] });
 
 describe('The free keys of a multi-key call that waits for another key', () => {
   let clock: SinonFakeTimers;
@@ -13,7 +18,7 @@ describe('The free keys of a multi-key call that waits for another key', () => {
   /** Simulates an attempt that finds a key held by `holderId`. Returns when the reservation of the free keys ends. */
   function failAttempt(reservations: KeyReservations, holderId: string, waitStartedMs = 500): number {
     reservations.nextRequest(waitStartedMs);
-    reservations.onContended({ holderId });
+    reservations.onContended(refusedWith(refusalWith({ holderId: holderId || null })), false);
     return reservations.reservedUntilMs;
   }
 
@@ -47,9 +52,9 @@ describe('The free keys of a multi-key call that waits for another key', () => {
 
   it('are given up at once in a crowd if the readers of the other key were there at the first refusal', () => {
     const reservations = new KeyReservations(true);
-    reservations.onContended({ holderId: 'shop', holdersOfKeys: ['shop', '2 1234'], awaitedIndex: 0 });
+    reservations.onContended(refusedWith(refusalOfKeys('shop,2 1234', { holderId: 'shop' })), true);
     reservations.nextRequest(500);
-    reservations.onContended({ holderId: 'reader', holdersOfKeys: ['', '2 1234'], awaitedIndex: 1 });
+    reservations.onContended(refusedWith(refusalOfKeys(',2 1234', { holderId: 'reader' })), true);
     expect(reservations.reservedUntilMs).to.equal(performance.now());
   });
 
