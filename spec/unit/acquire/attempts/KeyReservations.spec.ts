@@ -3,8 +3,10 @@ import { useFakeTimers, type SinonFakeTimers } from 'sinon';
 import { KeyReservations } from '../../../../lib/acquire/attempts/KeyReservations';
 import type { Refusal } from '../../../../lib/protocol/refusal';
 import type { FailedAttempt } from '../../../../lib/quorum/roundResults';
+import { budgetOf } from '../../../support/budgets';
 import { refusalOfKeys, refusalWith } from '../../../support/refusals';
 
+const since = (startedMs: number) => budgetOf(null, {}, startedMs);
 const refusedWith = (vote: Refusal): FailedAttempt => ({ kind: 'taken', masterVotes: [{ address: 'm', vote }] });
 
 describe('The free keys of a multi-key call that waits for another key', () => {
@@ -17,7 +19,7 @@ describe('The free keys of a multi-key call that waits for another key', () => {
 
   /** Simulates an attempt that finds a key held by `holderId`. Returns when the reservation of the free keys ends. */
   function failAttempt(reservations: KeyReservations, holderId: string, waitStartedMs = 500): number {
-    reservations.nextRequest(waitStartedMs);
+    reservations.nextRequest(since(waitStartedMs), false);
     reservations.onContended(refusedWith(refusalWith({ holderId: holderId || null })), false);
     return reservations.reservedUntilMs;
   }
@@ -27,7 +29,12 @@ describe('The free keys of a multi-key call that waits for another key', () => {
     expect(failAttempt(reservations, 'first')).to.equal(Infinity);
     expect(failAttempt(reservations, 'first')).to.equal(Infinity);
     expect(failAttempt(reservations, 'second')).to.equal(1250);
-    expect(reservations.nextRequest(500)).to.eql({ reserveMs: 250, slowHolderId: 'first' });
+    expect(reservations.nextRequest(since(500), false)).to.eql({
+      reserveMs: 250,
+      slowHolderId: 'first',
+      localWaitMs: 500,
+      hasYielded: false,
+    });
   });
 
   it('are reserved for at least 3 ms and at most 10 s', () => {
@@ -37,23 +44,22 @@ describe('The free keys of a multi-key call that waits for another key', () => {
     ] as const) {
       const reservations = new KeyReservations(true);
       failAttempt(reservations, 'first');
-      expect(reservations.nextRequest(waitStartedMs).reserveMs).to.equal(reserveMs);
+      expect(reservations.nextRequest(since(waitStartedMs), false).reserveMs).to.equal(reserveMs);
     }
   });
 
   it('are not reserved for the time spent in line if a local call holds one of the keys', () => {
     const reservations = new KeyReservations(true);
-    reservations.beforeAttempt({ hasLocallyHeldKey: true });
     failAttempt(reservations, 'first');
     failAttempt(reservations, 'first');
     clock.tick(40);
-    expect(reservations.nextRequest(500).reserveMs).to.equal(20);
+    expect(reservations.nextRequest(since(500), true).reserveMs).to.equal(20);
   });
 
   it('are given up at once in a crowd if the readers of the other key were there at the first refusal', () => {
     const reservations = new KeyReservations(true);
     reservations.onContended(refusedWith(refusalOfKeys('shop,2 1234', { holderId: 'shop' })), true);
-    reservations.nextRequest(500);
+    reservations.nextRequest(since(500), false);
     reservations.onContended(refusedWith(refusalOfKeys(',2 1234', { holderId: 'reader' })), true);
     expect(reservations.reservedUntilMs).to.equal(performance.now());
   });
@@ -72,7 +78,7 @@ describe('The free keys of a multi-key call that waits for another key', () => {
     failAttempt(reservations, 'second');
     clock.tick(250);
     expect(failAttempt(reservations, 'second')).to.equal(Infinity);
-    expect(reservations.nextRequest(500).slowHolderId).to.equal('second');
+    expect(reservations.nextRequest(since(500), false).slowHolderId).to.equal('second');
     expect(failAttempt(reservations, 'third')).to.be.below(Infinity);
   });
 

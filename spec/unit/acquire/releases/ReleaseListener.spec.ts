@@ -1,6 +1,5 @@
 import { expect } from 'chai';
 import { createSandbox, match, type SinonStub } from 'sinon';
-import { KeyReservations } from '../../../../lib/acquire/attempts/KeyReservations';
 import type { LocalQueues } from '../../../../lib/acquire/queues/LocalQueues';
 import { ReleaseListener } from '../../../../lib/acquire/releases/ReleaseListener';
 import type { RetrySchedule } from '../../../../lib/acquire/retries/RetrySchedule';
@@ -12,7 +11,7 @@ import type { MasterSet } from '../../../../lib/quorum/MasterSet';
 import { joinQueue, newLocalQueues } from '../../../support/builders';
 import { nextTick } from '../../../support/fakeTimers';
 
-const SINGLE_KEY = new KeyReservations(false);
+const NO_RESERVATION = { reserveMs: 0, slowHolderId: '', localWaitMs: 0, hasYielded: false };
 const fakeSchedule = (): RetrySchedule => {
   return { budget: { startedMs: performance.now() - 500 }, maxDelayMs: 300 } as unknown as RetrySchedule;
 };
@@ -126,7 +125,7 @@ describe('ReleaseListener', () => {
     listener.subscribe();
     const { queue } = joinQueue(queues, ['reports'], semaphoreOf(5));
     const takesAnyReservation = () =>
-      listener.buildQueueEntry(queue, fakeSchedule(), SINGLE_KEY, true).takesAnyReservation;
+      listener.buildQueueEntry(queue, fakeSchedule(), NO_RESERVATION, true).takesAnyReservation;
     expect(takesAnyReservation()).to.equal(false);
     subscriptions[2]?.listener?.onMessage('= us:app:reports redlock:place:2');
     expect(takesAnyReservation()).to.equal(true);
@@ -143,7 +142,7 @@ describe('ReleaseListener', () => {
     const listener = createListener();
     listener.subscribe();
     const { queue } = joinQueue(queues, ['b', 'a']);
-    const entry = listener.buildQueueEntry(queue, fakeSchedule(), new KeyReservations(true), false);
+    const entry = listener.buildQueueEntry(queue, fakeSchedule(), NO_RESERVATION, false);
     expect(entry.waiterId).to.match(/^[\w-]{24} us$/);
     queue.onJoinedWaitQueues();
     listener.leaveWaitQueues(queue, ['b', 'a']);
