@@ -1,4 +1,6 @@
 /** Runs the script of docs/shutdown.md. It has to end by itself, which the timer of `useServices` would prevent. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect } from 'chai';
 import { LOCK_OPTIONS } from '../../features/shutdown/programParts';
 import { LONG, useLocks, useMasters } from '../../support/locks';
@@ -35,11 +37,12 @@ describe(`The script of ${PAGE}`, function () {
 
   before(() => {
     let text = replaced(block.text, /6381/g, String(masters[0]?.port));
-    text = replaced(text, /(new RedisLock\([^()]+)\)/, `$1, ${LOCK_OPTIONS})`);
     for (const [place, code] of POINTS) text = replaced(text, place, `${code} $&`);
     block.text = `${REACH}\n${text}`;
     programs = new Programs();
     programs.build([block]);
+    const config = `{ "connections": "redis://127.0.0.1:${masters[0]?.port}", "options": ${LOCK_OPTIONS} }`;
+    writeFileSync(join(programs.folder, 'locks.json'), config);
   });
   afterEach(() => (script.child.kill('SIGKILL'), script.ended()));
   after(() => programs.remove());
