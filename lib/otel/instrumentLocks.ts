@@ -25,6 +25,8 @@ import { endHold, runHolding, startHold, traceWait } from './spans';
  *   after `acquire()` stays under the caller's span.
  * - A nested call that reuses a lock has no holding span of its own. `adoptLease` starts one in its caller's trace.
  * - Renewals have no spans, and belong to no trace.
+ * - With several masters, the locks of a busy process share script calls. If you also trace `ioredis`, the span of such
+ *   a call names `redlock:guard` as its key, and does not show one lock's error.
  *
  * The metrics have the same names as those of the `counters` option. Durations are histograms in seconds, and gauges
  * are read at each collection. `redlock.ready` and `redlock.round_trip` have the attribute `redlock.master`, and the
