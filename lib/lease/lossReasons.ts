@@ -35,7 +35,9 @@ export function describeExpiry({ ttlMs, noticedLateMs, maxHoldMs, failure, renew
   if (failure !== null) {
     return `its TTL expired after renewals had failed for ${(failure.forMs / 1000).toFixed(1)} s: ${failure.why}`;
   }
-  if (renewal === 'off') return `${expired} and it was not renewed. Use a longer TTL, or let withLock renew the lock`;
+  if (renewal === 'off') {
+    return `${expired} and it was not renewed. Use a longer TTL, or withLock, which renews the lock`;
+  }
   if (renewal === 'stopped-by-close') return `${expired} because close() stopped its renewals`;
   if (renewal === 'in-flight' && noticedLateMs <= MAX_TIMER_DELAY_MS) {
     return `${expired} while a renewal was waiting for the masters. Check them for an outage, or use a longer TTL`;
