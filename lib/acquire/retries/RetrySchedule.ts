@@ -75,7 +75,7 @@ export class RetrySchedule {
 
   /** Lets the retry that is due take as long as a real one, without sending it. Returns false for the last retries. */
   skipDueRetry(attemptMs: number): boolean {
-    if (this.budget.isPastDeadline || this.budget.skipRetries(1) === 0) return false;
+    if (this.budget.isPastDeadline || this.budget.isPastOutageLimit || this.budget.skipRetries(1) === 0) return false;
     this.budget.onBacklog();
     const retryMs = Math.min(attemptMs, BUSY_ALLOWANCE_MS) + this.#backoff.nextDelayMs();
     // Without a real sleep, a call with no delay would spin, and the reply that ends the skipping would never be read.

@@ -9,6 +9,7 @@
  * limit.
  */
 
+import { isImmediateReal } from '../../runtime/fakeTimers';
 import { InFlight } from '../../runtime/InFlight';
 import { isOlderThan } from '../../runtime/Stopwatch';
 import { afterPendingIo } from '../../runtime/Timer';
@@ -90,10 +91,10 @@ export class RoundLimiter {
   /**
    * Like {@link leave}, for a caller that may not have sent anything. Thousands of waiting callers may be about to fail
    * in the same way. Waking one after another would keep the event loop from reading the replies to the rounds in
-   * flight.
+   * flight. A test's fake immediate may never run, so it is not waited for.
    */
   leaveUnused(): void {
-    if (this.priorityQueue.isEmpty && this.acquireQueue.isEmpty) this.leave();
+    if ((this.priorityQueue.isEmpty && this.acquireQueue.isEmpty) || !isImmediateReal()) this.leave();
     else afterPendingIo(() => this.leave());
   }
 

@@ -1,6 +1,8 @@
 /** The calls of a bulk job must leave their process the time to reconnect, and must end at a drain. */
 import { expect } from 'chai';
+import { createSandbox } from 'sinon';
 import type { Lease, RedisLock } from '../../../../lib';
+import { CallBudget } from '../../../../lib/acquire/retries/CallBudget';
 import { MAX_CONCURRENT_ROUNDS } from '../../../../lib/quorum/limits/RoundLimiter';
 import { codeOf } from '../../../support/codeOf';
 import { useVirtualMasters } from '../../../support/virtualMasters';
@@ -10,6 +12,8 @@ const TIMEOUT_MS = 60_000;
 
 describe('A bulk job', () => {
   const masters = useVirtualMasters();
+  const sandbox = createSandbox();
+  afterEach(() => sandbox.restore());
   let lock: RedisLock;
   let attempts: number;
   let codes: unknown[];
@@ -48,6 +52,7 @@ describe('A bulk job', () => {
   }
 
   it('does not fail all of its attempts in one turn of the event loop', async () => {
+    masters.disguiseTimers();
     let [inThisTurn, mostInOneTurn] = [0, 0];
     onAttempt = () => {
       if (inThisTurn === 0) setImmediate(() => (inThisTurn = 0));
@@ -92,6 +97,18 @@ describe('A bulk job', () => {
       expect(Math.round(attempts / count)).to.equal(sendsRetries ? 21 : 3);
     });
   }
+
+  it('ends at its outage_timeout, however many retries it has left', async () => {
+    const limited = await masters.open({ outage_timeout: 1_000, retries: 100_000, logger: { warn(): void {} } });
+    for (const server of masters.all) server.crash();
+    const calls = Array.from({ length: CALL_COUNT / 2 }, (_, index) => codeOf(limited.mutex(`${index}`).acquire()));
+    // A loop that never sleeps would hang the test. Each skipped retry reports a backlog.
+    const onBacklog = sandbox.stub(CallBudget.prototype, 'onBacklog').callsFake(() => {
+      if (onBacklog.callCount > 20 * calls.length) throw new Error('The calls skip retries without sleeping');
+    });
+
+    expect(new Set(await masters.run(Promise.all(calls)))).to.eql(new Set(['NO_QUORUM']));
+  });
 
   for (const [place, start] of [
     ['for capacity', async (): Promise<void> => startJob()],
