@@ -24,19 +24,18 @@ export class CapacityQueue {
    *   afterwards.
    */
   async wait(deadlineMs = Infinity, call: Cancellable | null = null, excludedMs = (): number => 0): Promise<boolean> {
-    if (this.#isClosed) return false;
     const waiter = new WakeableTimer();
     let dueMs = Math.max(deadlineMs, performance.now());
     let countedMs = excludedMs();
     let reason = await this.#sleep(waiter, deadlineMs, call);
-    while (reason === 'timeout' && !this.#isClosed) {
+    while (reason === 'timeout') {
       const extraMs = excludedMs() - countedMs;
       if (dueMs + extraMs <= Math.max(dueMs, performance.now())) break;
       countedMs += extraMs;
       dueMs += extraMs;
       reason = await this.#sleep(waiter, dueMs, call);
     }
-    if (reason === 'timeout' && !this.#isClosed) {
+    if (reason === 'timeout') {
       // A timer that fires late reveals a stall, during which no round could end. Extend the wait by that much.
       const nowMs = performance.now();
       const stalledMs = nowMs - dueMs;
@@ -48,10 +47,11 @@ export class CapacityQueue {
 
   /** `next` may have dropped the waiter since its last sleep, so each sleep adds it again. */
   async #sleep(waiter: WakeableTimer, untilMs: number, call: Cancellable | null): Promise<WakeReason> {
+    if (this.#isClosed) return 'cancelled';
     this.#waiters.add(waiter);
     const reason = await waiter.sleep(untilMs, call?.signal ?? null);
     if (reason !== 'recheck') return reason;
-    return this.#isClosed || call?.isCancelled === true ? 'cancelled' : this.#sleep(waiter, untilMs, call);
+    return call?.isCancelled === true ? 'cancelled' : this.#sleep(waiter, untilMs, call);
   }
 
   /** Lets each call find out whether a drain has cancelled it. The others, such as a holder's, keep their places. */
