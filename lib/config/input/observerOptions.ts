@@ -17,8 +17,8 @@ type Extracted<T> = { readonly settings: ConfigSource; readonly value: T };
  * Separates these options from a configuration, whose other values are all converted to strings. A value without the
  * right methods stays in the configuration, where it causes a warning.
  *
- * @param earlier stay in effect unless the configuration replaces them, or sets them to null. `ConfigParams` cannot hold
- *   objects, so Pip.Services code passes them to the constructor, and its settings to `configure`
+ * @param earlier stay in effect unless the configuration replaces them, or sets them to null. `ConfigParams` cannot
+ *   hold objects, so Pip.Services code passes them to the constructor, and its settings to `configure`
  */
 export function extractObserverOptions(source: ConfigSource, earlier?: ObserverOptions): Extracted<ObserverOptions> {
   const logger = extract(source, 'logger', earlier?.logger ?? null);

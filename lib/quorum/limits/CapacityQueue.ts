@@ -1,6 +1,6 @@
 import { WakeableTimer, type WakeReason } from '../../runtime/WakeableTimer';
 
-/** A call whose wait ends at its signal, or at {@link CapacityQueue.recheck} if it has been cancelled in another way. */
+/** A call whose wait ends at its signal, or at {@link CapacityQueue.recheck} if it was cancelled in another way. */
 export interface Cancellable {
   readonly signal: AbortSignal | null;
   readonly isCancelled: boolean;

@@ -9,8 +9,8 @@
  * limit.
  */
 
-import { isImmediateReal } from '../../runtime/fakeTimers';
 import { InFlight } from '../../runtime/InFlight';
+import { doTimersFire } from '../../runtime/lostTimers';
 import { isOlderThan } from '../../runtime/Stopwatch';
 import { afterPendingIo } from '../../runtime/Timer';
 import { CapacityQueue } from './CapacityQueue';
@@ -91,10 +91,10 @@ export class RoundLimiter {
   /**
    * Like {@link leave}, for a caller that may not have sent anything. Thousands of waiting callers may be about to fail
    * in the same way. Waking one after another would keep the event loop from reading the replies to the rounds in
-   * flight. A test's fake immediate may never run, so it is not waited for.
+   * flight. Under a test's fake timers, the next turn may never come, so it is not waited for.
    */
   leaveUnused(): void {
-    if ((this.priorityQueue.isEmpty && this.acquireQueue.isEmpty) || !isImmediateReal()) this.leave();
+    if ((this.priorityQueue.isEmpty && this.acquireQueue.isEmpty) || !doTimersFire()) this.leave();
     else afterPendingIo(() => this.leave());
   }
 
