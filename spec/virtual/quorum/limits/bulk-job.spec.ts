@@ -21,14 +21,18 @@ describe('A bulk job', () => {
 
   beforeEach(async () => {
     [attempts, codes, onAttempt] = [0, [], () => {}];
+    masters.setRoundTrips(40, 40, 40);
+    lock = await openCounting();
+  });
+
+  function openCounting(options: object = {}): Promise<RedisLock> {
     const incrementOne = (name: string): void => {
       if (name !== 'redlock.attempted') return;
       attempts += 1;
       onAttempt();
     };
-    masters.setRoundTrips(40, 40, 40);
-    lock = await masters.open({ counters: { incrementOne }, logger: { warn(): void {} } });
-  });
+    return masters.open({ counters: { incrementOne }, logger: { warn(): void {} }, ...options });
+  }
 
   function startJob(): void {
     for (let index = 0; index < CALL_COUNT; index += 1) {
@@ -85,8 +89,7 @@ describe('A bulk job', () => {
     [MAX_CONCURRENT_ROUNDS + 1, false],
   ] as const) {
     it(`of ${count} calls ${sendsRetries ? 'sends' : 'only counts'} its limited retries in an outage`, async () => {
-      const counters = { incrementOne: (name: string) => (attempts += Number(name === 'redlock.attempted')) };
-      const counting = await masters.open({ counters, retries: 20, retry_jitter: 0, logger: { warn(): void {} } });
+      const counting = await openCounting({ retries: 20, retry_jitter: 0 });
       for (const server of masters.all) server.crash();
       await masters.advance(1_000);
       const startedMs = performance.now();
@@ -98,8 +101,17 @@ describe('A bulk job', () => {
     });
   }
 
+  it('sends all of its retries for keys that another process holds', async () => {
+    const keys = Array.from({ length: MAX_CONCURRENT_ROUNDS + 1 }, (_, index) => `order/${index}`);
+    await masters.run((await masters.open()).mutex(keys).acquire());
+    const counting = await openCounting({ retries: 10 });
+    await masters.run(Promise.all(keys.map((key) => codeOf(counting.mutex(key).acquire()))));
+
+    expect(attempts).to.be.at.least(10 * keys.length);
+  });
+
   it('ends at its outage_timeout, however many retries it has left', async () => {
-    const limited = await masters.open({ outage_timeout: 1_000, retries: 100_000, logger: { warn(): void {} } });
+    const limited = await openCounting({ outage_timeout: 1_000, retries: 100_000 });
     for (const server of masters.all) server.crash();
     const calls = Array.from({ length: CALL_COUNT / 2 }, (_, index) => codeOf(limited.mutex(`${index}`).acquire()));
     // A loop that never sleeps would hang the test. Each skipped retry reports a backlog.
