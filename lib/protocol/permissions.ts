@@ -10,14 +10,8 @@
  * - SETRANGE. Without it, a long list of readers gets no index, which only makes read locks slower.
  */
 import { defineScript, escapeGlob, type ScriptArgument } from './Script';
-import {
-  CHANNEL_PREFIX,
-  GUARD_KEY,
-  HASH_TAG_PATTERN,
-  INTERNAL_KEY_PATTERN,
-  PROBE_KEY_PREFIX,
-  QUEUE_PREFIX,
-} from './constants';
+import { CHANNEL_PREFIX, GUARD_KEY, HASH_TAG_PATTERN, INTERNAL_KEY_PATTERN, QUEUE_PREFIX } from './constants';
+import { probeKey } from './probeWrites';
 import { LUA } from './scripts.generated';
 
 const TRIVIAL_SCRIPT = defineScript('return 1');
@@ -72,8 +66,7 @@ function optional(
 /** @param hashTag the hash tag of a cluster's voting slot; empty for any other master */
 export function permissionChecks(needs: ScriptNeeds, hashTag: string): readonly PermissionCheck[] {
   const { keyPrefix, usesGuard, hasProof, isNotifying } = needs;
-  // No lock may have this name. All connections use the same one, because each denied key adds an entry to the ACL LOG.
-  const key = `${hashTag}${keyPrefix}${PROBE_KEY_PREFIX}handshake`;
+  const key = probeKey(hashTag + keyPrefix);
   // The patterns are suggested to the operator, and one rule should cover all three voting slots of a cluster.
   const anyHashTag = hashTag === '' ? '' : HASH_TAG_PATTERN;
   const keyPattern = keyPrefix === '' && hashTag === '' ? null : `~${anyHashTag}${aclPatternFor(keyPrefix)}`;

@@ -57,7 +57,7 @@ describe('The missing permissions of an ACL user', () => {
   it('are probed with a reserved key under the key prefix', () => {
     const checks = permissionChecks(NEEDS, '');
 
-    expect(checks.find(({ permission }) => permission === '+get')?.command[1]).to.equal('app:redlock:rights:handshake');
+    expect(checks.find(({ permission }) => permission === '+get')?.command[1]).to.equal('app:redlock:rights:probe');
   });
 
   it('include those for the guard record only if the restart guard needs them', () => {
