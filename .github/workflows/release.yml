@@ -10,7 +10,7 @@
 # 2. In README.md, add a sentence with `npm install pip-services4-redlock-node`, and remove "not on npm yet". Keep the block that
 #    installs from a clone, because spec/repository/package/installation.mjs runs it. In docs/command.md, replace "the packed
 #    tarball" with the package's name. Remove "(unreleased)" and "Nothing is on npm yet" from CHANGELOG.md, and
-#    "Once the package is on npm" from README.md.
+#    "Once the package is on npm" from docs/upgrading.md.
 # 3. Commit and push `main`. Wait until the workflows CI and Pages have passed, because a published version cannot be replaced.
 #    Then update what README.md and docs/internals/known-issues.md say about the tested systems. The site now exists, so add
 #    https://pip-services4.github.io/pip-services4-redlock-node/ to the README's table of pages, as the API reference. Commit that too.
