@@ -47,7 +47,7 @@ describe('The error and the warning of a lost lease', () => {
   });
 
   it('name a missing renewal', async () => {
-    await expectCause(await acquire(await open(), { autoRenew: false }), /autoRenew/);
+    await expectCause(await acquire(await open(), { autoRenew: false }), /was not renewed/);
   });
 
   it('name close as the end of the renewals', async () => {
