@@ -1,4 +1,5 @@
 import { Checker } from './checker/Checker';
+import { mayBlockEachOther } from './checker/exemptions';
 import { Client } from './Client';
 import { Cluster } from './cluster/Cluster';
 import { VOTING_SLOTS } from './cluster/slots';
@@ -66,7 +67,7 @@ export class SimulatedSystem {
     this.checker = new Checker(environment, this.servers, this.network, this.clients, doHoldersReturn);
     this.recipes = new RecipeCalls(environment, this.checker);
     if (schedule.hasQueues === true) this.checker.checkQueues(this.network);
-    if (regions !== undefined) this.checker.checkTurns(regions);
+    if (regions !== undefined && !mayBlockEachOther(regions)) this.checker.checkTurns(regions);
     // With overlapping memberships, an application may have to wait for the restart guard even without a fault.
     const haveOneMembership = schedule.applications?.every(({ masters }) => masters === null) ?? true;
     const isNear = regions === undefined && schedule.latencyMs <= MAX_FAULT_FREE_LATENCY_MS;

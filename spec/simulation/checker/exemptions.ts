@@ -3,7 +3,7 @@
  * describes, and only for as long as it says. `exemptionCases.ts` has schedules on both sides of each condition.
  */
 import type { Client } from '../Client';
-import { GUARD_MS } from '../schedule/Schedule';
+import { GUARD_MS, type Regions } from '../schedule/Schedule';
 import type { MasterSet } from '../server/MasterSet';
 import type { Voter } from '../server/Voter';
 import type { SimulatedSystem } from '../SimulatedSystem';
@@ -29,6 +29,14 @@ export function aclWaitEndMs(system: SimulatedSystem): number {
   const { nowMs } = system.environment;
   const areRestricted = system.clients.every(({ application }) => application.hasRestrictedUser);
   return areRestricted && followsDataLoss(system, system.mainMembership, nowMs) ? nowMs + system.guardMs : -Infinity;
+}
+
+/**
+ * Whether distant waiters may block each other, because the quorum needs every master. Only their random retries end
+ * that, so no bound on a turn holds for every seed.
+ */
+export function mayBlockEachOther({ roundTripsMs, quorum }: Regions): boolean {
+  return quorum === roundTripsMs[0]?.length;
 }
 
 /** A master that has failed over can keep the copy of a released lock, until its new server is first admitted. */
