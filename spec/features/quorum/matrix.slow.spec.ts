@@ -38,6 +38,14 @@ function expected(mask: Mask): 'true' | 'false' | 'NO_QUORUM' {
 }
 
 /**
+ * Whether the taken masters and the dead ones each leave too few for a quorum. An acquire then ends with whichever of
+ * them vote first, as "An outage can look like a busy lock, and the reverse" in the known issues says.
+ */
+function isDecidedByOrder(mask: Mask): boolean {
+  return (['taken', 'dead'] as const).every((vote) => 2 * mask.filter((state) => state === vote).length >= mask.length);
+}
+
+/**
  * Returns the result of a call as text, or its error code. Fails if the call takes too long, not counting time during
  * which this process was stalled.
  */
@@ -68,6 +76,13 @@ for (const size of [3, 4]) {
         proxies[index]?.cut();
       }
     };
+
+    /** Waits until the lock has given up on the dead masters, which then abstain before any other can reply. */
+    const untilUnavailable = (mask: Mask): Promise<void> =>
+      until(
+        () => inMask(mask, 'dead').every((index) => lock.getStatus().masters[index]?.state === 'unavailable'),
+        'the dead masters are unavailable',
+      );
 
     const reconnectAll = async (): Promise<void> => {
       await Promise.all(proxies.map((proxy) => proxy.accept()));
@@ -106,13 +121,15 @@ for (const size of [3, 4]) {
 
     for (const mask of casesOf(size)) {
       const outcome = expected(mask);
+      const acquireOutcome = isDecidedByOrder(mask) ? 'NO_QUORUM' : outcome;
 
-      it(`acquires with ${mask.join(' ')}: ${outcome}`, async () => {
+      it(`acquires with ${mask.join(' ')}: ${acquireOutcome}`, async () => {
         const key = `acquire ${mask.join(' ')}`;
         await sendTo(inMask(mask, 'taken'), 'SET', key, FOREIGN_TOKEN);
         disconnectDead(mask);
+        if (isDecidedByOrder(mask)) await untilUnavailable(mask);
 
-        expect(await settled(lock.tryAcquireLock(null, key, TTL_MS))).to.equal(outcome);
+        expect(await settled(lock.tryAcquireLock(null, key, TTL_MS))).to.equal(acquireOutcome);
         if (outcome === 'true') {
           // The call resolved with a quorum, so the other masters may not have voted yet.
           const isHeld = async (): Promise<boolean> =>

@@ -25,6 +25,16 @@ describe('A refusal by fewer masters than a quorum', () => {
     });
   }
 
+  it('gives false to a single attempt if two of four masters refuse before the others have failed', async () => {
+    const options = { logger: { warn(): void {} } };
+    const [holder, other] = [await masters.open(options, 4), await masters.open(options, 4)];
+    await masters.run(holder.mutex('key', { ttl: GUARD_MS }).acquire());
+    await masters.advance(100);
+    for (const index of [0, 1]) masters.delayReplies(masters.at(index), GUARD_MS);
+
+    expect(await masters.run(other.tryAcquireLock(null, 'key', 1_000))).to.equal(false);
+  });
+
   it('gives NO_QUORUM to a single attempt if one of two masters is down', async () => {
     const options = { logger: { warn(): void {} } };
     const [holder, other] = [await masters.open(options, 2), await masters.open(options, 2)];
