@@ -29,9 +29,11 @@ for (const hasClient of [true, false]) {
       const args = hasClient ? [] : ['--rename-command', 'CLIENT', ''];
       servers = await Promise.all([1, 2, 3].map(() => RedisServer.start({ args })));
       proxies = await Promise.all(servers.map(({ port }) => TcpProxy.start(port)));
-      for (const proxy of proxies) proxy.delay(ONE_WAY_MS);
     });
-    beforeEach(() => Promise.all(servers.map((server) => server.command('FLUSHALL'))));
+    beforeEach(async () => {
+      for (const proxy of proxies) proxy.delay(ONE_WAY_MS);
+      await Promise.all(servers.map((server) => server.command('FLUSHALL')));
+    });
     after(async () => {
       await Promise.all(proxies.map((proxy) => proxy.close()));
       await Promise.all(servers.map((server) => server.stop()));
@@ -69,6 +71,9 @@ for (const hasClient of [true, false]) {
 
     it('grant the first lock after a freeze that outlasted the membership and the connections', async () => {
       const lock = await openIdle(3, { restart_guard: 2000 });
+      // The new admission takes about 20 round trips, which nearly use up the call's time at the full distance. A busy
+      // machine would add the rest, so `virtual/master/connection/idle.spec.ts` tests that distance.
+      for (const proxy of proxies) proxy.delay(ONE_WAY_MS / 10);
       for (const proxy of proxies) proxy.halfOpen();
       blockEventLoop(membershipExpiryMs(2000) + MARGIN_MS);
 

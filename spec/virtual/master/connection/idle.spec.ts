@@ -1,10 +1,12 @@
 import { expect } from 'chai';
 import sinon from 'sinon';
+import { membershipExpiryMs } from '../../../../lib/admission/membership';
 import { Resender } from '../../../../lib/master/Resender';
 import { ACQUIRE_MUTEX } from '../../../../lib/protocol/lockKinds';
 import type { Connection } from '../../../simulation/server/Connections';
 import { decode } from '../../../simulation/server/resp';
 import type { SimulatedServer } from '../../../simulation/server/SimulatedServer';
+import { isReady } from '../../../support/readiness';
 import { LONG } from '../../../support/until';
 import { GUARD_MS, hasKey, useVirtualMasters } from '../../../support/virtualMasters';
 import { rejectionOf } from '../../../support/waiting';
@@ -30,6 +32,22 @@ describe('An idle connection that no longer delivers replies', () => {
       expect(await masters.run(trying, GUARD_MS / 2)).to.equal(true);
       await masters.run(lock.releaseLock(null, 'key'));
       await masters.advanceUntil(() => !masters.all.some((server) => hasKey(server, 'key')));
+    });
+  }
+
+  for (const lacks of [[], ['client']] as const) {
+    it(`causes no failed call at 30 ms after a freeze that outlasted the membership, ${lacks.length > 0 ? 'without' : 'with'} CLIENT`, async () => {
+      for (const { rights } of masters.all) rights.add({ name: 'shop', lacks }, '');
+      masters.setRoundTrips(30, 30, 30);
+      const lock = await masters.open({ logger: { warn(): void {} } }, 3, 'shop');
+      await masters.advanceUntil(() => isReady(lock));
+      masters.blockProcess(membershipExpiryMs(GUARD_MS) + 1);
+      for (const server of masters.all) masters.delayReplies(server, LONG);
+      const trying = lock.tryAcquireLock(null, 'key', GUARD_MS);
+      await masters.advance(100);
+      for (const server of masters.all) masters.stopDelaying(server);
+
+      expect(await masters.run(trying)).to.equal(true);
     });
   }
 
