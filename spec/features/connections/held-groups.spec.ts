@@ -1,4 +1,5 @@
 /** What one connection does with the calls that it holds back, so that later ones can share their write or their group. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { expect } from 'chai';
 import { Connection } from '../../../lib/master/connection/Connection';
 import type { ConnectionOwner } from '../../../lib/master/ServerConnection';
@@ -70,6 +71,34 @@ describe('The calls that a connection holds back', () => {
     void append('a');
 
     expect(await connection.eval(defineScript("return redis.call('llen', 'calls')"), 0, [])).to.equal(1);
+  });
+
+  describe("when a subscriber of ioredis's tracing channel uses the connection in the middle of their write", () => {
+    const CHANNEL = 'tracing:ioredis:command:start';
+
+    /** Returns the replies to three commands, and to what the subscriber has sent during the second. */
+    async function interrupt(send: () => Promise<unknown>): Promise<unknown[]> {
+      let count = 0;
+      let inner: Promise<unknown> | undefined;
+      const onCommand = (): void => {
+        if ((count += 1) === 2) inner = send();
+      };
+      subscribe(CHANNEL, onCommand);
+      try {
+        const replies = await Promise.all(['a', 'b', 'c'].map((name) => append(name, { proof: name })));
+        return [...replies, await inner];
+      } finally {
+        unsubscribe(CHANNEL, onCommand);
+      }
+    }
+
+    it('keep their order and their own replies', async () => {
+      expect(await interrupt(calls)).to.eql(['a a', 'b b', 'c c', ['a', 'b', 'c']]);
+    });
+
+    it('take its script along', async () => {
+      expect(await interrupt(() => append('inner'))).to.eql(['a a', 'b b', 'c c', 'inner proof']);
+    });
   });
 
   it('are sent again in their order after NOSCRIPT, except for those that are no longer wanted', async () => {

@@ -4,7 +4,7 @@ import type { SharedBatch } from '../../../../lib/master/connection/SharedBatch'
 import { WriteBatcher } from '../../../../lib/master/connection/WriteBatcher';
 
 export function textBatcher(batch: SharedBatch, write: (text: string) => void, isBehind = () => false): WriteBatcher {
-  return new WriteBatcher(batch, (commands) => write(commands.map(({ group }) => group.args[0]).join('')), isBehind);
+  return new WriteBatcher(batch, ({ args }, sink) => sink.write(String(args[0])), write, isBehind);
 }
 
 export function hold(batcher: WriteBatcher, text: string): void {
