@@ -1,6 +1,7 @@
 /** What one connection does with the calls that it holds back, so that later ones can share their write or their group. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { expect } from 'chai';
+import sinon from 'sinon';
 import { Connection } from '../../../lib/master/connection/Connection';
 import type { ConnectionOwner } from '../../../lib/master/ServerConnection';
 import { GUARD_KEY } from '../../../lib/protocol/constants';
@@ -155,6 +156,16 @@ describe('The calls that a connection holds back', () => {
 
     expect(replies).to.eql(['a proof', 'b renewed']);
     expect(roundTripsMs).to.eql([0, 0]);
+  });
+
+  it('share one reading of the clocks for each write', async () => {
+    const replies = Promise.all(['a', 'b', 'c'].map((name) => append(name, { proof: name })));
+    const now = sinon.spy(Date, 'now');
+    owner.sharedBatch.end();
+    now.restore();
+    await replies;
+
+    expect(now.callCount).to.equal(1);
   });
 
   it("are written at the next call if the end of their batch was lost with a test's fake timers", async () => {
