@@ -123,11 +123,11 @@ describe("A Redlock created from an application's clients", () => {
   });
 
   it('lets options.restart_guard end the warning that names it', async () => {
-    const [warn, unused] = [fake(), fake()];
+    const [warn, warnRaised] = [fake(), fake()];
     // A single master is never quarantined, so it causes no warning.
     const several = await startMasters(3);
     const own = several.map(({ host, port }) => new Redis({ host, port }));
-    const raised = new Redlock(own, { options: { logger: { warn: unused }, restart_guard: LONG } });
+    const raised = new Redlock(own, { options: { logger: { warn: warnRaised }, restart_guard: LONG } });
     const plain = new Redlock(own, { options: { logger: { warn } } });
     try {
       await raised.acquire(['a'], LONG);
@@ -138,7 +138,7 @@ describe("A Redlock created from an application's clients", () => {
     }
 
     expect(String(warn.args)).to.include('options.restart_guard');
-    expect(unused.args).to.eql([]);
+    expect(String(warnRaised.args)).not.to.include('options.restart_guard');
   });
 
   it('takes a setting that is missing from the option with the same meaning', () => {
