@@ -97,7 +97,7 @@ describe('The calls that a connection holds back', () => {
       expect(await interrupt(calls)).to.eql(['a a', 'b b', 'c c', ['a', 'b', 'c']]);
     });
 
-    it('take its script along', async () => {
+    it('are written together with a script that the subscriber sends', async () => {
       expect(await interrupt(() => append('inner'))).to.eql(['a a', 'b b', 'c c', 'inner proof']);
     });
   });
