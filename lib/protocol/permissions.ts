@@ -16,16 +16,18 @@ import { LUA } from './scripts.generated';
 
 const TRIVIAL_SCRIPT = defineScript('return 1');
 
+type Command = readonly [name: string, ...args: ScriptArgument[]];
+
 /** A harmless command whose reply shows whether the ACL user has a permission. */
 export interface PermissionCheck {
   /** The ACL rule that allows the command, such as `+pttl`. */
   readonly permission: string;
-  readonly command: readonly [name: string, ...args: ScriptArgument[]];
+  readonly command: Command;
   /**
    * Is tried first if `command` fails even when it is allowed, which would show up as an error in traces and in the
    * server's statistics. The reply 1 confirms the permission. After any other outcome, `command` decides.
    */
-  readonly quietCommand?: PermissionCheck['command'];
+  readonly quietCommand?: Command;
   /** The ACL rule that allows the command's key or channel; null if it has neither, or the rule is not known. */
   readonly pattern: string | null;
   /** Whether every lock needs the permission. Otherwise only some features do. */
@@ -46,20 +48,12 @@ export interface ScriptNeeds {
 }
 
 /** A permission without which the master cannot vote. */
-function required(
-  permission: string,
-  command: PermissionCheck['command'],
-  pattern: string | null = null,
-): PermissionCheck {
+function required(permission: string, command: Command, pattern: string | null = null): PermissionCheck {
   return { permission, command, pattern, isRequired: true };
 }
 
 /** A permission without which locks still work, but more slowly or with slower recovery. */
-function optional(
-  permission: string,
-  command: PermissionCheck['command'],
-  pattern: string | null = null,
-): PermissionCheck {
+function optional(permission: string, command: Command, pattern: string | null = null): PermissionCheck {
   return { permission, command, pattern, isRequired: false };
 }
 
