@@ -12,6 +12,8 @@ import { TIMERS, useFakeTimerScope } from '../../support/fakeTimers';
 import { LONG, useMasters } from '../../support/locks';
 import { passiveOwner } from './passiveOwner';
 
+const CHANNEL = 'tracing:ioredis:command:start';
+
 /** Appends the name of each call to a list, and replies with that name and the proof that came with it. */
 const APPEND = defineScript(
   `local proof = table.remove(ARGV)
@@ -75,8 +77,6 @@ describe('The calls that a connection holds back', () => {
   });
 
   describe("when a subscriber of ioredis's tracing channel uses the connection in the middle of their write", () => {
-    const CHANNEL = 'tracing:ioredis:command:start';
-
     /** Returns the replies to three commands, and to what the subscriber has sent during the second. */
     async function interrupt(send: () => Promise<unknown>): Promise<unknown[]> {
       let count = 0;
@@ -158,14 +158,33 @@ describe('The calls that a connection holds back', () => {
     expect(roundTripsMs).to.eql([0, 0]);
   });
 
-  it('share one reading of the clocks for each write', async () => {
-    const replies = Promise.all(['a', 'b', 'c'].map((name) => append(name, { proof: name })));
-    const now = sinon.spy(Date, 'now');
-    owner.sharedBatch.end();
-    now.restore();
-    await replies;
+  it('are not charged with a stall while they are encoded, unlike the command that was written before', async () => {
+    const roundTripsMs: number[] = [];
+    owner.onReply = (roundTripMs) => void roundTripsMs.push(roundTripMs);
+    await withFakeTimers({ toFake: ['performance'] }, (clock) => {
+      const written = calls();
+      const held = ['a', 'b', 'c'].map((name) => append(name, { proof: name }));
+      const stall = (): void => void clock.tick(100);
+      subscribe(CHANNEL, stall);
+      owner.sharedBatch.end();
+      unsubscribe(CHANNEL, stall);
+      return Promise.all([written, ...held]);
+    });
 
-    expect(now.callCount).to.equal(1);
+    expect(roundTripsMs).to.eql([300, 0, 0, 0]);
+  });
+
+  it('need no more readings of the clocks than a write of one call', async () => {
+    async function countReadings(names: readonly string[]): Promise<number> {
+      const replies = Promise.all(names.map((name) => append(name, { proof: name })));
+      const now = sinon.spy(Date, 'now');
+      owner.sharedBatch.end();
+      now.restore();
+      await replies;
+      return now.callCount;
+    }
+
+    expect([await countReadings(['a']), await countReadings(['b', 'c', 'd'])]).to.eql([2, 2]);
   });
 
   it("are written at the next call if the end of their batch was lost with a test's fake timers", async () => {

@@ -34,7 +34,7 @@ describe('CommandDeadlines', () => {
   it("allow a client's longer connect timeout for each step of opening the socket, but not for the next command", async () => {
     deadlines.onConnecting(10 * TIMEOUT_MS);
     time.tick(9 * TIMEOUT_MS);
-    deadlines.restart();
+    deadlines.restartLatest(Infinity);
     time.tick(2 * TIMEOUT_MS);
     expect(await expirations()).to.equal(0);
 
@@ -47,7 +47,7 @@ describe('CommandDeadlines', () => {
   it('do not expire if a step of connecting has succeeded during a stall', async () => {
     deadlines.onConnecting(0);
     time.tick(TIMEOUT_MS);
-    deadlines.restart();
+    deadlines.restartLatest(Infinity);
     expect(await expirations()).to.equal(0);
 
     time.tick(TIMEOUT_MS);
@@ -64,6 +64,7 @@ describe('CommandDeadlines', () => {
 
   it('do not expire while overdue replies keep arriving for a batch of commands', async () => {
     for (let sent = 0; sent < 3; sent++) deadlines.onSent();
+    deadlines.restartLatest(3);
     time.tick(TIMEOUT_MS);
     deadlines.onReply();
     expect(await expirations()).to.equal(0);
@@ -85,10 +86,27 @@ describe('CommandDeadlines', () => {
     expect(await expirations()).to.equal(0);
   });
 
-  it('ignore a step of connecting after the connection has closed', () => {
+  it('start when a batched command is written to the socket', async () => {
+    deadlines.onSent();
+    time.tick(TIMEOUT_MS / 2);
+    deadlines.onSent();
+    deadlines.onSent();
+    time.tick(TIMEOUT_MS / 4);
+    deadlines.restartLatest(2);
+    time.tick(TIMEOUT_MS / 4);
+    deadlines.onReply();
+    expect(await expirations()).to.equal(0);
+
+    time.tick((3 * TIMEOUT_MS) / 4 - 1);
+    expect(await expirations()).to.equal(0);
+    time.tick(1);
+    expect(await expirations()).to.equal(1);
+  });
+
+  it('ignore a command that is written after its connection has closed', () => {
     deadlines.onSent();
     deadlines.clear();
-    deadlines.restart();
+    deadlines.restartLatest(1);
     expect(deadlines.inFlight).to.equal(0);
   });
 
@@ -329,12 +347,12 @@ describe('CommandDeadlines', () => {
       expect([await expirations(), onExpired.firstCall.args[0]]).to.eql([1, hasRested]);
     });
 
-    it(`report ${hasRested ? 'a' : 'no'} rest if a step of connecting took ${restMs} ms`, async () => {
+    it(`report ${hasRested ? 'a' : 'no'} rest if the command was held back for ${restMs} ms`, async () => {
       deadlines.onSent();
       deadlines.onReply();
       deadlines.onSent();
       time.tick(restMs);
-      deadlines.restart();
+      deadlines.restartLatest(1);
       expect(await expirations()).to.equal(0);
       time.tick(TIMEOUT_MS);
 
