@@ -74,9 +74,11 @@ export class Observer {
 
   /** The log and the diagnostics channels name each key of a list. It is one lock, so the metrics count it once. */
   emitForKeys(keys: readonly string[], eventOf: (key: string) => LockEvent): void {
-    for (const key of keys) {
-      if (key === keys[0]) this.emit(eventOf(key));
-      else this.#announce(eventOf(key));
+    // The keys are frozen, and V8 is slow to iterate over a frozen array.
+    for (let index = 0; index < keys.length; index++) {
+      const event = eventOf(keys[index] as string);
+      if (index === 0) this.emit(event);
+      else this.#announce(event);
     }
   }
 
