@@ -36,6 +36,13 @@ const PLACE_WORD = new RegExp(
     'servers|nodes|clusters?|sentinels|discovery|db\\w*|database)$',
 );
 
+/**
+ * The option from which the Go lock of Pip.Services takes its database. A configuration that is shared with that lock
+ * must keep it, so it is compared with the results of discovery too, and causes no warning if they agree.
+ */
+const GO_DATABASE = 'db_num';
+const isGoDatabase = (section: Section, key: string): boolean => section.fullKey(key) === `options.${GO_DATABASE}`;
+
 const SAFETY_OPTIONS = new Map<string, string | number>(Object.entries(SAFETY_DEFAULTS));
 
 /** Matches the sections at the start of a key that may be meant for the lock, unlike `redis` for a cache. */
@@ -99,7 +106,7 @@ export function checkDiscoveredSettings(
   const isDecisive = (key: string): boolean =>
     normalizeKey(key) === 'keyprefix' || ['db', 'port'].includes(meaningOf(key));
   rejectUnsafeSettings(partOf(isDecisive), options);
-  rejectOtherPlace({ section: options, known: KNOWN_OPTIONS, connections: [connection] }, 'db_num', 'db');
+  rejectOtherPlace({ section: options, known: KNOWN_OPTIONS, connections: [connection] }, GO_DATABASE, 'db');
   rejectMisplacedTls(result, [connection]);
   const isSuspicious = (key: string): boolean =>
     (!result.has('port') && !result.has('uri') && resemblesPlace(key)) ||
@@ -142,8 +149,7 @@ function repeatsPlace(section: Section, key: string, connections: readonly Conne
   const name = meaningOf(key.replace(/^socket\./, ''));
   const value = section.text(key);
   if (value === null || connections.length === 0) return false;
-  // `rejectOtherPlace` compares this setting with the results of discovery too. The Go lock needs it, so it must stay.
-  if (section.fullKey(key) === 'options.db_num' && /^[1-9]\d*$/.test(value)) return true;
+  if (isGoDatabase(section, key) && /^[1-9]\d*$/.test(value)) return true;
   return connections.every((connection) => {
     if (name === 'uri' || name === 'url') return ['uri', 'url'].some((own) => connection.section.text(own) === value);
     if (name === 'db' || name === 'port') return String(inUse(connection)[name]) === value;
@@ -233,7 +239,7 @@ function rejectOtherPlace({ section, connections }: Part, key: string, name: str
   const place = hasUri ? `put it in the URI of ${own.displayName}` : `use ${own.fullKey(name)}`;
   const remedy = connection.client ? 'set it on the client' : place;
   // The Go lock ignores a number above 15, and prefers a URI's database. It never reads `db`, so it needs `db_num`.
-  const isAppliedByGo = section.fullKey(key) === 'options.db_num' && number < 16 && !(hasUri && inUse(connection).db);
+  const isAppliedByGo = isGoDatabase(section, key) && number < 16 && !(hasUri && inUse(connection).db);
   const sharing = own.has('discovery_key') ? 'let discovery return that database' : remedy;
   const advice = isAppliedByGo
     ? `The Go lock of Pip.Services applies it, so to share its locks, keep it, and also ${sharing}. ` +
