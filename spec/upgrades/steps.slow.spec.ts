@@ -83,4 +83,14 @@ describe('After the upgrade steps, with the last release and with this version,'
     expect(before).to.be.oneOf([null, 'NO_QUORUM']);
     expect(after).to.equal('NO_QUORUM');
   });
+
+  it('a log filter for both phrases finds the debug line of a timeout', async () => {
+    const lines: string[] = [];
+    const logger = { warn(): void {}, debug: (...parts: unknown[]) => lines.push(parts.join(' ')) };
+    await masters[0]?.command('SET', 'key', 'a-holder', 'PX', LONG);
+    for (const [, lock] of createBoth(0, { logger })) await rejectionOf(lock.mutex('key', { timeout: 0 }).acquire());
+
+    const found = lines.flatMap((line) => /Timed out (?:after|acquiring)/.exec(line) ?? []);
+    expect(found).to.eql(['Timed out after', 'Timed out acquiring']);
+  });
 });
