@@ -240,7 +240,8 @@ function rejectOtherPlace({ section, connections }: Part, key: string, name: str
   const remedy = connection.client ? 'set it on the client' : place;
   // The Go lock ignores a number above 15, and prefers a URI's database. It never reads `db`, so it needs `db_num`.
   const isAppliedByGo = isGoDatabase(section, key) && number < 16 && !(hasUri && inUse(connection).db);
-  const sharing = own.has('discovery_key') ? 'let discovery return that database' : remedy;
+  const byDiscovery = `let discovery return that database, or use ${own.fullKey(name)} if it returns none`;
+  const sharing = own.has('discovery_key') ? byDiscovery : remedy;
   const advice = isAppliedByGo
     ? `The Go lock of Pip.Services applies it, so to share its locks, keep it, and also ${sharing}. ` +
       'Other locks ignore it, so if running processes use one of those, remove it, or stop them all first'

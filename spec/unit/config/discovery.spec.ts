@@ -84,6 +84,14 @@ describe('Discovery', () => {
     expect([...parseConfig(source).ignored, ...warnings]).to.eql([]);
   });
 
+  it("leaves it to the connection's db to satisfy options.db_num if it returns no database", async () => {
+    const source = { connection: { discovery_key: 'k', db: 2 }, options: { db_num: 2 } };
+
+    for (const result of [connection('host', 'a'), connection('uri', 'redis://a')])
+      expect(await resolve(source, new Discovery({ k: [result] }))).to.have.nested.property('0.db', 2);
+    expect(warnings).to.eql([]);
+  });
+
   it('replaces an address or a credential that is configured under another name', async () => {
     const discovery = new Discovery({ k: [connection('host', 'a', 'user', 'un', 'pass', 'pn')] });
     const source = { connection: { discovery_key: 'k', uri: 'redis://uo:po@old', username: 'uo', password: 'po' } };
